@@ -71,11 +71,11 @@ def heartbeats(count: int, loss: float = 0.1) -> Trace:
     sent = 1000 * np.arange(count)
     received = (sent + random.integers(100, 300, count))[random.random(count) >= loss]
     process = np.repeat(np.arange(2, dtype=np.int32), [count, len(received)])
-    seq = np.append(np.arange(count), np.arange(len(received)))
+    seq = np.concatenate([np.arange(count), np.arange(len(received))])
     kind = np.where(process == 0, Kind.SEND, Kind.RECEIVE).astype(np.int8)
     columns = {
         "peer": from_arrow(pa.array(["b", "a"]).take(process)),
-        "time_ns": Column(np.append(sent, received)),
+        "time_ns": Column(np.concatenate([sent, received])),
     }
     return Trace(("a", "b"), 0, process, seq, kind, columns).declaring(True, None)
 

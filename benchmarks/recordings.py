@@ -51,12 +51,12 @@ def crowd(path: Path, n: int, processes: int) -> None:
     receiver = (sender + draw.integers(1, processes, n // 2)) % processes
     names = [f"p{i}" for i in range(processes)]
     columns = {
-        "process": pa.DictionaryArray.from_arrays(np.append(sender, receiver), names),
-        "peer": pa.DictionaryArray.from_arrays(np.append(receiver, sender), names),
+        "process": pa.DictionaryArray.from_arrays(np.concatenate([sender, receiver]), names),
+        "peer": pa.DictionaryArray.from_arrays(np.concatenate([receiver, sender]), names),
         "kind": pa.DictionaryArray.from_arrays(np.repeat([0, 1], n // 2), ["send", "receive"]),
         "message": np.tile(messages, 2),
     }
-    times = np.append(messages, messages + draw.integers(1, 200, n // 2))
+    times = np.concatenate([messages, messages + draw.integers(1, 200, n // 2)])
     write(path, pa.table(columns).take(np.argsort(times, kind="stable")))
 
 

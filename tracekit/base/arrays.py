@@ -25,6 +25,15 @@ MANY = 2048
 """From this many values on, it pays to look at their range first."""
 
 
+def concat(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
+    """Joins two arrays or scalars into one flat array. A Python integer counts as an int64.
+
+    `np.append` warns since NumPy 2.6 that it will give a scalar the array's type instead. Columns
+    are packed as narrowly as their values allow, so a sentinel such as -1 or 2**62 may not fit.
+    """
+    return np.concatenate((np.asarray(first).ravel(), np.asarray(second).ravel()))
+
+
 def unique(values: ArrayLike) -> NDArray[Any]:
     """The distinct values, ascending. O(n log n)."""
     ordered = np.sort(values, axis=None)
@@ -35,7 +44,7 @@ def unique(values: ArrayLike) -> NDArray[Any]:
 
 def union(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
     """The distinct values of both, ascending. O(n log n)."""
-    return unique(np.append(first, second))
+    return unique(concat(first, second))
 
 
 def difference(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
@@ -92,7 +101,7 @@ def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
     order = order_by(values)
     codes = np.empty(len(values), np.int64)
     ordered = values[order]
-    new = np.append(True, ordered[1:] != ordered[:-1])
+    new = concat(True, ordered[1:] != ordered[:-1])
     codes[order] = np.cumsum(new) - 1
     return ordered[new], codes
 

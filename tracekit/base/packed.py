@@ -20,6 +20,8 @@ from typing import Any, Generic, TypeVar, cast
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import concat
+
 T = TypeVar("T")
 Array = TypeVar("Array", bound=NDArray[Any])
 
@@ -136,7 +138,7 @@ def in_runs(array: NDArray[Any]) -> NDArray[Any] | Packed:
 
     Returns others unchanged. O(n).
     """
-    starts = indices(np.append(True, array[1:] != array[:-1])) if len(array) >= MIN_PACKED else None
+    starts = indices(concat(True, array[1:] != array[:-1])) if len(array) >= MIN_PACKED else None
     return array if starts is None else Packed(len(array), array.dtype, array[starts], starts, None)
 
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
@@ -90,7 +90,7 @@ class Partitions(Timeline):
         begins = self.named(*PARTITIONS)
         at = np.flatnonzero((begins | self.named(*HEALED)) & (self.time >= 0))
         at = at[order_by(self.time[at], self.rows[at])]
-        after = np.append(at[1:], -1)[: len(at)]
+        after = concat(at[1:], -1)[: len(at)]
         last = int(self.time.max(initial=0))
         splits = Splits(at, self.time[at], np.where(after >= 0, self.time[after], last), after)
         return splits[begins[at] & (splits.end > splits.begin)]
@@ -113,7 +113,7 @@ class Partitions(Timeline):
     def split_at(self, time: Int64) -> Int64:
         """The partition in effect at each of these times; -1 if none."""
         split = np.searchsorted(self.splits.begin, time, side="right") - 1
-        return np.where((split >= 0) & (time < np.append(self.splits.end, 0)[split]), split, -1)
+        return np.where((split >= 0) & (time < concat(self.splits.end, 0)[split]), split, -1)
 
     # Operations, indexed like those of the execution
 
@@ -132,7 +132,7 @@ class Partitions(Timeline):
     def response(self) -> Int64:
         """Shape (m,): the last message that the client received in each operation; -1 if none."""
         received = np.flatnonzero(self.kind(Kind.RECEIVE))
-        last = np.append(received, -1)[np.searchsorted(received, self.ended) - 1]
+        last = concat(received, -1)[np.searchsorted(received, self.ended) - 1]
         return np.where((last > self.invoked) & (last < self.ended), last, -1)
 
     @cached_property
@@ -171,10 +171,10 @@ class Partitions(Timeline):
         client = isin(np.arange(len(self.names)), operations.process)
         lost = (
             isin(self.rows, self.execution.messages.undelivered)
-            & np.append(self._receives, False)[self.peer]
+            & concat(self._receives, False)[self.peer]
         )
         sent = np.flatnonzero(self.kind(Kind.SEND) & client[self.process] & ~lost)
-        operation_of = np.append(order, -1)[np.searchsorted(self.invoked[order], sent) - 1]
+        operation_of = concat(order, -1)[np.searchsorted(self.invoked[order], sent) - 1]
         sent, operation_of = (
             part[(operation_of >= 0) & self._within(sent, operation_of)]
             for part in (sent, operation_of)
@@ -275,7 +275,7 @@ class Partitions(Timeline):
         read = staleness.start[entries]
         split = np.searchsorted(self.splits.end, written)
         split = np.where(
-            np.append(self.splits.begin, np.iinfo(np.int64).max)[split] <= read, split, -1
+            concat(self.splits.begin, np.iinfo(np.int64).max)[split] <= read, split, -1
         )
         by = np.where(
             self.response[operation] >= 0,

@@ -17,7 +17,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, concat, order_by
 from tracekit.base.statements import facts_of
 from tracekit.base.words import count, listed
 from tracekit.english.outcomes import Meaning
@@ -246,7 +246,7 @@ def _unknown_to_elle(steps: ListColumn | None, operations: Operations) -> Iterat
     names = pc.unique(steps.items["f"].to_arrow().cast(pa.string())).drop_null().to_pylist()
     if others := sorted(name for name in names if meaning_of(name) not in ELLE):
         yield f"the meaning of {listed(others)} (Elle knows only reads, writes and appends)"
-    has_steps = np.append(steps.filled, False)
+    has_steps = concat(steps.filled, False)
     if plain := int((~has_steps[operations.invoke] & ~has_steps[operations.completion]).sum()):
         yield f"the steps of {count(plain, 'operation')} outside transactions (Elle reads only transactions)"
     if "version" in steps.items and steps.items["version"].filled.any():

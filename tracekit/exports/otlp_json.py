@@ -14,6 +14,7 @@ import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import concat
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.exports.export import Export
@@ -212,7 +213,7 @@ def _links(spans: int, owners: pa.Array, requests: pa.Array, ids: pa.Array) -> p
     """Returns each span's links as a JSON list, or null if it has none."""
     links = concatenate('{"traceId":"', _ids(requests, 32), '","spanId":"', _ids(ids, 16), '"}')
     sizes = np.bincount(numbers_of(owners), minlength=spans)
-    offsets = pa.array(np.append(0, np.cumsum(sizes)), pa.int32())
+    offsets = pa.array(concat(0, np.cumsum(sizes)), pa.int32())
     lists = pa.ListArray.from_arrays(
         offsets, links.take(pc.sort_indices(owners)), mask=pa.array(sizes == 0)
     )

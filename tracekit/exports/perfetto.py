@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Rows
+from tracekit.base.arrays import Rows, concat
 from tracekit.base.words import count
 from tracekit.exports.text import (
     as_json,
@@ -106,7 +106,7 @@ class _Writer:
 
     def intervals(self) -> Iterator[pa.Array]:
         operations = self.window.execution.operations
-        inside = np.append(self.window.inside, False)
+        inside = concat(self.window.inside, False)
         for what, column, (starts, ends) in (
             ("span", "span.name", span_rows(self.trace)),
             ("operation", "f", (operations.invoke, operations.completion)),

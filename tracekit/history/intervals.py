@@ -13,7 +13,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by, unique
 from tracekit.base.arrow_functions import from_strings, take
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
@@ -320,7 +320,7 @@ def _arrow_texts(values: pa.Array, write: Callable[[Any], str]) -> _Strings:
     if pa.types.is_integer(values.type):
         return _Strings(codes, encoded.dictionary.cast(pa.string()))
     distinct = _texts(encoded.dictionary.to_pylist(), write)
-    return _Strings(np.append(distinct.codes, -1)[codes], distinct.texts)
+    return _Strings(concat(distinct.codes, -1)[codes], distinct.texts)
 
 
 def _require(fine: Bool, summary: str) -> None:

@@ -23,7 +23,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, unique
 from tracekit.base.exact_json import NUMBER
 from tracekit.base.statements import Assumed
 from tracekit.english.calls import ARITHMETIC, READS, WRITES
@@ -160,7 +160,7 @@ class Spellings:
         uses = self.uses
         is_data = uses.of_calls(WRITES) & uses.is_argument
         is_data |= uses.of_calls(READS) & uses.is_result
-        is_text = np.append(~matching(self.texts, NOT_TEXT), False)[uses.value.array]
+        is_text = concat(~matching(self.texts, NOT_TEXT), False)[uses.value.array]
         return unique(uses.key[is_data & is_text])
 
     @property

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, difference, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import duration
@@ -316,12 +316,12 @@ def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
     first = np.flatnonzero(is_invoke | (~completes & ~is_duplicate))
     first = first[order_by(ordered[first])]
     has_invocation = is_invoke[first]
-    is_completed = np.append(completes[1:], False)[first]
+    is_completed = concat(completes[1:], False)[first]
     invoke = np.where(has_invocation, ordered[first], -1)
     completion = np.where(has_invocation & ~is_completed, -1, ordered[first + is_completed])
 
     is_doubtful = _find_doubtful(starts_group, has_op, reinvokes, is_duplicate | comes_too_early)
-    precedes_mismatch = np.append(is_mismatch[1:], False)[: len(is_mismatch)]
+    precedes_mismatch = concat(is_mismatch[1:], False)[: len(is_mismatch)]
     return invoke, completion, (is_doubtful | is_mismatch | precedes_mismatch)[first], problems
 
 
@@ -406,7 +406,7 @@ def _follow_lost_completions(
     value_fits_last = _same_call(trace, ordered, 1, ("value",))
     call_fits_earlier = _same_call(trace, ordered, 2)
     fits_only_last = answers & (~call_fits_earlier | (value_fits_last & ~value_fits_earlier))
-    is_answered_next = np.append(fits_only_last[1:], False)
+    is_answered_next = concat(fits_only_last[1:], False)
 
     lost: Bool = again & is_sequential & (after_gap | is_answered_next)
     return lost
@@ -417,12 +417,12 @@ def _answers_earlier_call(
 ) -> Bool:
     """The completions that follow another one, or repeat the second-to-last call's value."""
     completes = trace.kind[ordered] != Kind.INVOKE
-    follows_completion = np.append(False, completes[:-1]) & ~first & ~after_gap
+    follows_completion = concat(False, completes[:-1]) & ~first & ~after_gap
     value_fits_earlier = _same_call(trace, ordered, 2, ("value",))
     value_fits_last = _same_call(trace, ordered, 1, ("value",))
     repeats_earlier = value_fits_earlier & ~value_fits_last
     answers_earlier: Bool = completes & (
-        follows_completion | (np.append(False, again[:-1]) & repeats_earlier)
+        follows_completion | (concat(False, again[:-1]) & repeats_earlier)
     )
     return answers_earlier
 

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int32, Int64, concat, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions
 from tracekit.history.operations import Operations, Outcome, overlapping
@@ -160,7 +160,7 @@ def sessions_of(
 
     # An open compare-and-set whose value was read has happened, but what it found is unknown.
     open_conditionals = operation[is_open & ~is_unread & has_guard[action]]
-    unclear = _list_unclear(operations, actions, np.append(open_conditionals, undecidable))
+    unclear = _list_unclear(operations, actions, concat(open_conditionals, undecidable))
     unclear_keys = np.zeros(len(names), np.bool_)
     unclear_keys[key_of[unclear]] = True
     if None in names and unclear_keys[names.index(None)]:
@@ -231,7 +231,7 @@ def _in_program_order(
         order = order_by(process, trace.seq[row])
         ordered = process[order]
     begins = np.flatnonzero(np.diff(ordered, prepend=-1))
-    return part[order], np.append(begins, len(part)), ordered[begins].astype(np.int32)
+    return part[order], concat(begins, len(part)), ordered[begins].astype(np.int32)
 
 
 def _sources(key: Int64, value: Int64, write: Bool, unclear_keys: Bool, blank: Bool) -> Int64:

@@ -8,6 +8,7 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrays import concat
 from tracekit.base.arrow_functions import dictionary_encode, from_strings
 from tracekit.history.canonical import has_unusual_numbers
 from tracekit.history.models import MODELS, Model
@@ -61,7 +62,7 @@ def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
     known = {"txn", *(name for builtin in MODELS.values() for name in builtin.functions or ())}
     names = [name.lower() if name.lower() in known else name for name in f.texts.to_pylist()]
     folded = dictionary_encode(from_strings(names))
-    codes = np.append(numbers_of(folded.indices), np.int32(-1))[f.array]
+    codes = concat(numbers_of(folded.indices), np.int32(-1))[f.array]
     return replace(
         trace, columns={**trace.columns, "f": f.replace(values=codes, texts=folded.dictionary)}
     )

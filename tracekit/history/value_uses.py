@@ -8,7 +8,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.english.calls import READS
 from tracekit.history.canonical import canonical
 from tracekit.history.operations import pair_calls
@@ -38,7 +38,7 @@ class Uses(NamedTuple):
         if self.f is None or self.f.texts is None:
             return np.zeros(len(self.key), np.bool_)
         is_named = matching(self.f.texts, f"(?i)^:?(?:{names})$")
-        return np.append(is_named, False).take(self.f.array)
+        return concat(is_named, False).take(self.f.array)
 
 
 def uses_by_column(trace: Trace, steps: ListColumn | None) -> dict[str, Uses]:

@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.errors import nearest
 from tracekit.execution import Execution
 from tracekit.history.models import UNKNOWN
@@ -90,11 +90,11 @@ class EventTable:
         self.trace = execution.trace
         operations = execution.operations
         points = np.flatnonzero(~self.trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO))
-        first = np.append(points, operations.row)
-        last = np.append(
+        first = concat(points, operations.row)
+        last = concat(
             points, np.where(operations.completion >= 0, operations.completion, operations.row)
         )
-        kind = np.append(
+        kind = concat(
             self.trace.kind[points], np.array([Kind[o.name] for o in Outcome])[operations.outcome]
         )
         named = np.logical_or.reduce([pattern.named(self.trace) for pattern in patterns])

@@ -40,7 +40,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Rows, factorize, order_by, unique
+from tracekit.base.arrays import Rows, concat, factorize, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import installed
 from tracekit.base.statements import Assumed, Link, Statement
@@ -216,7 +216,7 @@ class HappensBefore:
         # If every edge points down the file, there is no cycle.
         if self.recovered is not None or (self.program.in_file_order and self.messages.sent_above):
             return self.starts[1:]
-        unordered = np.append(np.flatnonzero(self.clocks == 0), len(self.receives))
+        unordered = concat(np.flatnonzero(self.clocks == 0), len(self.receives))
         first: Rows = np.minimum(
             unordered[np.searchsorted(unordered, self.starts[:-1])], self.starts[1:]
         )

@@ -10,7 +10,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, order_by
 from tracekit.base.immutable import immutable
 from tracekit.trace.trace import Trace
 
@@ -88,7 +88,7 @@ class Family:
         parent = self.find(self.trace, self.parent)
         distinct, key = self.keys
         if self.served.any():
-            half = np.append(_first_of(key, np.flatnonzero(self.served), len(distinct)), -1)
+            half = concat(_first_of(key, np.flatnonzero(self.served), len(distinct)), -1)
             # The server's work for a call names the call's id as its parent.
             other = np.where(parent >= 0, half[key[parent]], -1)
             parent = np.where((other >= 0) & (self.place[other] == self.place), other, parent)

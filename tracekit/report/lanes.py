@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from tracekit.base.arrays import Rows, isin
+from tracekit.base.arrays import Rows, concat, isin
 from tracekit.base.words import clean
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
@@ -46,7 +46,7 @@ def _first_of_each(execution: Execution, rows: Rows, count: int) -> Rows:
     """The first `count` rows of each process. The rows must be grouped by process."""
     process = execution.trace.process[rows]
     begins = np.flatnonzero(np.diff(process, prepend=-1))
-    position = np.arange(len(rows)) - np.repeat(begins, np.diff(np.append(begins, len(rows))))
+    position = np.arange(len(rows)) - np.repeat(begins, np.diff(concat(begins, len(rows))))
     return rows[position < count]
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Rows, order_by
+from tracekit.base.arrays import Rows, concat, order_by
 from tracekit.base.words import clean, count
 from tracekit.execution import Execution
 from tracekit.order.global_states.selection import seconds
@@ -68,4 +68,4 @@ def _consecutive_groups(execution: Execution, rows: Rows) -> tuple[Rows, Rows]:
         np.diff(position[ordered], prepend=-1) != 1
     )
     starts = np.flatnonzero(begins)
-    return ordered[starts], ordered[np.append(starts[1:], len(ordered)) - 1]
+    return ordered[starts], ordered[concat(starts[1:], len(ordered)) - 1]

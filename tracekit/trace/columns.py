@@ -15,7 +15,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.arrow_functions import call_function, cast, from_integers, match_regex
 from tracekit.base.packed import Packed, Writable, expanded, in_runs, indices
 from tracekit.base.threads import parallel_map, slices
@@ -511,7 +511,7 @@ def _merge_dictionaries(
     unified = pieces.unify_dictionaries().chunks
     ends = [start for start, _ in dictionaries[1:]] + [len(codes)]
     for (start, _), end, piece in zip(dictionaries, ends, unified, strict=True):
-        codes[start:end] = np.append(_fill_nulls(piece.indices, -1), np.int32(-1))[codes[start:end]]
+        codes[start:end] = concat(_fill_nulls(piece.indices, -1), np.int32(-1))[codes[start:end]]
     return unified[0].dictionary
 
 

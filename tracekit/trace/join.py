@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import unique
+from tracekit.base.arrays import concat, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.trace.building.vectors import VECTORS, reorder
@@ -206,15 +206,15 @@ def in_sequence(earlier: Trace, later: Trace) -> Trace:
 
     kept = None
     if earlier.kept is not None and later.kept is not None:
-        kept = np.append(earlier.kept, later.kept)
+        kept = concat(earlier.kept, later.kept)
 
     return replace(
         later,
         processes=processes,
         components=count,
-        process=np.append(codes[0][earlier.process], codes[1][later.process]),
-        seq=np.append(earlier.seq, later.seq),
-        kind=np.append(earlier.kind, later.kind),
+        process=concat(codes[0][earlier.process], codes[1][later.process]),
+        seq=concat(earlier.seq, later.seq),
+        kind=concat(earlier.kind, later.kind),
         columns={name: _column(name, traces, codes) for name in column_names},
         kept=kept,
     )

@@ -130,7 +130,7 @@ def test_the_kernel_accepts_only_json_and_writes_it_as_the_encoder_does(work: in
     texts = [text.encode() for text in mutations(1, odd_texts.any_json, '[]{},:"\\ 0-.eu\t')]
     ends = np.cumsum([len(text) for text in texts])
     source = json_cells.JsonText(b"".join(texts), work)
-    _, kind, found = source.values(np.stack([np.append(0, ends[:-1]), ends], axis=1), listed=False)
+    _, kind, found = source.values(np.stack([np.r_[0, ends[:-1]], ends], axis=1), listed=False)
     accepted = np.flatnonzero(kind != json_values.REFUSED)
     canonical = json_cells.Cells.of(source, kind, found, accepted).canonical().to_pylist()
     assert len(accepted) > 1500
@@ -161,9 +161,7 @@ def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -
         work,
         lambda text: left.append(text) or parse(text),
     )  # type: ignore[func-returns-value]
-    column = JsonColumn.of(
-        source, np.stack([np.append(0, ends[:-1]), ends], axis=1), print
-    ).column()
+    column = JsonColumn.of(source, np.stack([np.r_[0, ends[:-1]], ends], axis=1), print).column()
     assert [column.at(row) for row in range(len(forms))] == list(map(parse, forms))
     assert sum("{" in form and form not in left for form in forms) > 100
 

@@ -118,7 +118,7 @@ def test_the_last_lines_are_read_without_the_others(
 def test_values_that_share_a_slot_stay_distinct() -> None:
     forms = Random(2).choices([":ab1cdefg", ":ab2cdefg", "nil", "7", "[1 2]", "[1,2]", ":a"], k=200)
     ends = np.cumsum([len(form) for form in forms])
-    spans = np.stack([np.append(0, ends[:-1]), ends], axis=1)
+    spans = np.stack([np.r_[0, ends[:-1]], ends], axis=1)
     source = Source("".join(forms).encode(), 0, 0, canonical_edn)
     column = JsonColumn.of(source, spans, print).column()
     assert [column.at(row) for row in range(len(forms))] == list(map(canonical_edn, forms))

@@ -13,7 +13,7 @@ import numpy as np
 from tracekit.analysis.causes.disturbances import Disturbances
 from tracekit.analysis.causes.drawn import DrawnRun
 from tracekit.analysis.causes.wordings import LEADERSHIP, read_topic
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, concat, order_by
 from tracekit.base.words import duration
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles, as_quoted
@@ -129,7 +129,7 @@ def _find_call(violation: Violation, execution: Execution) -> Int64:
     operations = execution.operations
     row = execution.trace.find(violation.culprit or "")
     own = (operations.completion == row) | (operations.invoke == row)
-    rows: Int64 = np.append(operations.invoke[own], operations.completion[own])
+    rows: Int64 = concat(operations.invoke[own], operations.completion[own])
     return rows[rows >= 0]
 
 

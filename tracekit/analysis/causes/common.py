@@ -7,7 +7,7 @@ from collections import Counter
 import numpy as np
 
 from tracekit.analysis.causes.disturbances import Disturbances, affects
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.words import listed
 from tracekit.checks.consistency import session_history
 from tracekit.checks.consistency.staleness.measure import staleness_of
@@ -100,7 +100,7 @@ def _during(
     run = execution.derive(Disturbances)
     lasting = [episode for episode in run.episodes if episode.end != episode.start]
     lasting = lasting[: MAX_COMPARED // total]
-    if run.clock is None or not lasting or not run.clock.has(np.append(invokes, completions)).all():
+    if run.clock is None or not lasting or not run.clock.has(concat(invokes, completions)).all():
         return ""
 
     since = run.clock.array[invokes]

@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.analysis.causes.calls import Call, clock_of, time_at
 from tracekit.analysis.causes.sightings import Sighting
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.execution import Execution
 from tracekit.inputs.recognize.mentions import MAX_SIGHTINGS, containing, is_searchable, names_write
 from tracekit.inputs.recognize.server_line import Stage
@@ -63,7 +63,7 @@ class Events:
         )
         send_of = self.execution.happens_before.messages.send_of
         sent = named[self.trace.kind[named] == Kind.SEND]
-        rows = np.unique(np.append(named, np.flatnonzero(isin(send_of, sent))))
+        rows = np.unique(concat(named, np.flatnonzero(isin(send_of, sent))))
         return [self._sighting(row, self._stage(row)) for row in rows[:MAX_SIGHTINGS].tolist()]
 
     def shows(self, server: str, write: Call, stage: Stage | None = None) -> bool:
@@ -204,7 +204,7 @@ class Events:
         )
         if not isinstance(column, ListColumn):
             return hits
-        before = np.append(0, np.cumsum(hits))
+        before = concat(0, np.cumsum(hits))
         has: Bool = before[column.bounds[1:]] > before[column.bounds[:-1]]
         return has
 

@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.analysis.parts.rows import compacted, stack, with_columns
-from tracekit.base.arrays import Int64, combine_codes, factorize
+from tracekit.base.arrays import Int64, combine_codes, concat, factorize
 from tracekit.base.immutable import immutable
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import clean_text
@@ -175,5 +175,5 @@ def _select_lasting(rows: Trace) -> Trace:
     lasts = np.zeros(len(distinct), np.int64)
     lasts[sorts] = steps
     faults = np.flatnonzero(rows.is_kind(*FAULTS))
-    chosen = np.append(np.sort(lasts)[-MAX_OLD:], faults[-MAX_OLD:])
+    chosen = concat(np.sort(lasts)[-MAX_OLD:], faults[-MAX_OLD:])
     return compacted(rows.select(np.sort(chosen)))

@@ -35,7 +35,7 @@ from tracekit.analysis.progress.obstacles import OF_SERVICE
 from tracekit.analysis.progress.search import StallSearch, find_work, search
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.locations import parse_place
 from tracekit.base.statements import Statement, Why
@@ -126,7 +126,7 @@ class _View:
         for work in self._find_stalled(stall):
             if self._still_waits(work, stall, start):
                 return NO_EVENT
-            steps = np.append(steps, self._find_steps(work, stall))
+            steps = concat(steps, self._find_steps(work, stall))
         later = self.order.sort(steps[self.order.are_after(steps, moved)])
         return int(later[0]) if len(later) else NO_EVENT
 

@@ -13,7 +13,7 @@ from tracekit.analysis.ids.owners import Mentions
 from tracekit.analysis.ids.rules import Form, Rule
 from tracekit.analysis.ids.steps import StepLines
 from tracekit.analysis.ids.stories import Stories
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.statements import Statement
 from tracekit.base.words import count, duration, listed, time_of_day
 from tracekit.results import Cause, CheckResult, Violation, WitnessEvent
@@ -111,7 +111,7 @@ class Findings:
         if form is Form.NEVER_BOTH:
             return f"has both {self.first.name} and {second}", sorted([row, *partners[:1]])
         if form is Form.AT_MOST_ONCE:
-            return self._count_repeats(np.sort(np.append(partners, row))), [partners[0], row]
+            return self._count_repeats(np.sort(concat(partners, row))), [partners[0], row]
         if form is Form.ONLY_AFTER and len(later):
             return f"{has_step}{self._measure(row, later[0])} before {second}", [later[0], row]
         if form is Form.ONLY_AFTER:

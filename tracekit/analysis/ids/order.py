@@ -19,7 +19,7 @@ import pyarrow.compute as pc
 from tracekit.analysis.ids.journal import LOGGING_DELAY_NS, Journal
 from tracekit.analysis.ids.labels import find_tags
 from tracekit.analysis.ids.owners import ROW_BITS, Mentions
-from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import duration, long_duration
 from tracekit.inputs.lines.times import NEVER
@@ -51,7 +51,7 @@ class Order:
         self.lines = lines
         self.partners = partners
         self._skew_ns = skew_ns
-        rows = np.append(lines.rows, partners.rows)
+        rows = concat(lines.rows, partners.rows)
         self._logs = [journal.logs[number] for number in unique(journal.log[rows])]
         self._resolution_ns = max(log.resolution_ns for log in self._logs)
         self.slack_ns = self._resolution_ns + (self._skew_ns or LOGGING_DELAY_NS)
@@ -61,7 +61,7 @@ class Order:
         is_in_order &= declared != "times"
         self._is_exact = len(self._logs) == 1 and is_in_order.all()
         log = np.where(is_in_order, journal.log[rows], len(journal.logs) + rows)
-        _, strands = factorize(np.append(lines.ids, partners.ids) << ROW_BITS | log)
+        _, strands = factorize(concat(lines.ids, partners.ids) << ROW_BITS | log)
         self._strands = strands[: len(lines)]
         self._by_strand = np.sort(strands[len(lines) :] << ROW_BITS | partners.rows)
         self._by_id = partners.ids << ROW_BITS | partners.rows
@@ -148,12 +148,12 @@ class Order:
         is_late |= missed >= MIN_MISSED
         taken_up = mentions.ids[isin(journal.writer[mentions.rows], writers[~is_late])]
         is_older: Bool = self._times < starts[writers[is_late]].max(initial=0)
-        return is_older & ~isin(self.lines.ids, np.append(taken_up, self.partners.ids))
+        return is_older & ~isin(self.lines.ids, concat(taken_up, self.partners.ids))
 
     @cached_property
     def untimed(self) -> Statement | None:
         """Names a line of either step that has no time, if there is one."""
-        rows = np.append(self.lines.rows, self.partners.rows)
+        rows = concat(self.lines.rows, self.partners.rows)
         untimed = rows[~self.journal.is_timed[rows]]
         if not len(untimed):
             return None

@@ -17,7 +17,7 @@ import pyarrow.compute as pc
 
 from tracekit.analysis.ids.journal import Journal
 from tracekit.analysis.ids.per import Per
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.known_words import find_known_words
 from tracekit.inputs.parse.values import Values
@@ -50,7 +50,7 @@ class Mentions:
     def __or__(self, other: Mentions) -> Mentions:
         if not other:
             return self
-        return Mentions.of(np.append(self.ids, other.ids), np.append(self.rows, other.rows))
+        return Mentions.of(concat(self.ids, other.ids), concat(self.rows, other.rows))
 
     @property
     def firsts(self) -> Mentions:
@@ -170,7 +170,7 @@ def _find_ids(journal: Journal, per: Per) -> tuple[pa.Array, Mentions]:
     searched = np.flatnonzero(~matching(names, _PLAIN_NUMBER))
     words = find_known_words(journal.texts, names.take(searched))
     mentions = Mentions.of(
-        np.append(learned.codes, searched[words.words]), np.append(rows[is_whole], words.rows)
+        concat(learned.codes, searched[words.words]), concat(rows[is_whole], words.rows)
     )
     return names, mentions[~isin(mentions.rows, torn)]
 

@@ -13,7 +13,7 @@ import pyarrow as pa
 
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.find.rotation import JoinedPath
@@ -157,7 +157,7 @@ def _require_written_order(files: Sequence[Path]) -> None:
     for file in files:
         for position, numbers in enumerate(_row_numbers(file)):
             is_new_trace = position == 0 and numbers[0] == 0
-            steps = np.diff(numbers if is_new_trace else np.append(last, numbers))
+            steps = np.diff(numbers if is_new_trace else concat(last, numbers))
             if (steps < 0).any():
                 raise TracekitError(
                     "TK114",

@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.analysis.parts.splitter import hash_strings
-from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.arrays import Bool, Int64, concat, unique
 from tracekit.trace.columns import Column
 
 COUNTER = r"(?s)^(?P<stem>.*?)(?P<counter>(?:[1-9][0-9]{0,17})?)$"
@@ -51,6 +51,6 @@ def add_to_ranges(numbers: Int64, ranges: Int64) -> Int64:
     firsts = np.insert(ranges[::2], places, numbers)
     lasts = np.insert(ranges[1::2], places, numbers)
     is_apart = firsts[1:] != lasts[:-1] + 1
-    firsts = firsts[np.append(True, is_apart)]
-    lasts = lasts[np.append(is_apart, True)]
+    firsts = firsts[concat(True, is_apart)]
+    lasts = lasts[concat(is_apart, True)]
     return np.column_stack([firsts, lasts]).reshape(-1)

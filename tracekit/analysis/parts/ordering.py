@@ -16,7 +16,7 @@ from tracekit.analysis.parts.sample import CLOCKS
 from tracekit.analysis.parts.scratch import Scratch
 from tracekit.analysis.parts.shuffling import Shuffle, write_buckets
 from tracekit.analysis.parts.splitter import Labels
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, isin, order_by
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
 from tracekit.trace.join import concatenate
@@ -53,7 +53,7 @@ def readings(trace: Trace, clock: str) -> Int64:
     assert isinstance(column.items, Column), "the schema's type was checked on read"
     return np.where(
         column.filled,
-        np.diff(np.append(0, np.cumsum(column.items.array))[column.bounds]),
+        np.diff(concat(0, np.cumsum(column.items.array))[column.bounds]),
         EARLIEST,
     )
 

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, factorize
+from tracekit.base.arrays import Bool, concat, factorize
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.building.assemble import describe
 from tracekit.trace.building.vectors import VECTORS, reorder
@@ -171,7 +171,7 @@ def _compact(column: AnyColumn) -> AnyColumn:
 def _compact_strings(column: Column) -> Column:
     if column.texts is None or len(column.texts) <= FEW_STRINGS:
         return column
-    used, codes = factorize(np.append(np.int32(-1), column.array))
+    used, codes = factorize(concat(np.int32(-1), column.array))
     return Column(
         (codes[1:] - 1).astype(np.int32), column.stored_valid, column.texts.take(used[1:])
     )

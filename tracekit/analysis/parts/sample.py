@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from tracekit.analysis.parts.linking import is_unlinked
 from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each
-from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.base.arrays import Bool, Int64, concat, factorize
 from tracekit.history.operations import client_rows
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.order.precedence import real_time
@@ -133,5 +133,5 @@ def _names(trace: Trace) -> Int64:
     codes = np.arange(len(names.texts))
     if len(codes) > FEW_STRINGS:
         codes = np.where(matching(names.texts, r"(?i)^[a-z_]+[._-][a-z_.-]+$"), codes, -1)
-    by_row: Int64 = np.append(codes, -1)[names.array]
+    by_row: Int64 = concat(codes, -1)[names.array]
     return by_row

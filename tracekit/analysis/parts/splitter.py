@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.rules.timeline import splitmix64
@@ -234,7 +234,7 @@ def labels_of(trace: Trace, name: str, absent: int = UNREAD) -> Int64:
 def _hashes(column: Column) -> Int64:
     numbers = column.array
     if column.texts is not None:
-        numbers = np.append(hash_strings(column.texts), 0)[numbers]
+        numbers = concat(hash_strings(column.texts), 0)[numbers]
     mixed = numbers.astype(np.int64).view(np.uint64) * np.uint64(0x9E3779B97F4A7C15)
     hashes: Int64 = (mixed >> np.uint64(33)).view(np.int64)
     return hashes
@@ -250,7 +250,7 @@ def hash_strings(texts: pa.StringArray) -> Int64:
     offsets = offsets - offsets[0]
     start_of_string = np.repeat(offsets[:-1], np.diff(offsets))
     position = np.arange(len(characters), dtype=np.int32) - start_of_string
-    sums = np.append(0, np.cumsum(splitmix64(64)[position & 63] * characters))
+    sums = concat(0, np.cumsum(splitmix64(64)[position & 63] * characters))
     hashes: Int64 = np.diff(sums[offsets])
     return hashes
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from tracekit.analysis.parts.rows import stack, with_columns, without_columns
 from tracekit.analysis.parts.sample import CLOCKS, sample_of
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, concat, order_by
 from tracekit.base.immutable import immutable
 from tracekit.history.operations import client_rows
 from tracekit.order.program import ProgramOrder
@@ -214,7 +214,7 @@ def _guess_repeats(sample: Trace, earlier: Int64, later: Int64) -> list[Guess]:
     time = sample.get("time_ns")
     if time is not None:
         goes_back = time.has(earlier) & time.has(later) & (time.array[later] < time.array[earlier])
-        suspects = np.append(suspects, later[goes_back])
+        suspects = concat(suspects, later[goes_back])
     return [
         guess_separate_events(f"{sample.place(int(row))} may repeat an earlier line")
         for row in suspects[:1]

@@ -22,7 +22,7 @@ from tracekit.analysis.progress.lines.quotes import (
 )
 from tracekit.analysis.progress.overdue import MIN_ROUNDS, Overdue
 from tracekit.analysis.stall import Quote
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, concat, isin
 from tracekit.checks.rules.pieces import name_processes
 from tracekit.checks.rules.work import NO_EVENT
 from tracekit.english.labels import BEFORE_PEER_NUMBER
@@ -122,7 +122,7 @@ def _find_repeated(
     wait = root.wait
     stretch, start = log.since(root.since)
     is_wanted = ~stretch.subjects.among(bystanders)
-    is_wanted &= ~isin(stretch.rows, np.append(root.work.opened, wait.failures))
+    is_wanted &= ~isin(stretch.rows, concat(root.work.opened, wait.failures))
     for name in spared:
         before = BEFORE_PEER_NUMBER if name.isdigit() else r"(?:^|\W)"
         is_wanted &= ~stretch.search(rf"{before}{re.escape(name)}(?:\W|$)")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.words import listed
 from tracekit.checks.rules.work import NO_ROWS, chronology_of
 from tracekit.execution import Execution
@@ -51,7 +51,7 @@ class Faults:
         self.stopped = {name for episode in self.lasting for name in _find_victims(episode)}
         self.stopped.update(trace.byzantine)
         self._restarts = rows[trace.kind[rows] == Kind.RESTART]
-        self.repairs = order.sort(np.append(self._restarts, _ends(self._paired)))
+        self.repairs = order.sort(concat(self._restarts, _ends(self._paired)))
 
     def _lasts(self, episode: Episode) -> bool:
         """Whether a fault is still in force at the end of the run."""
@@ -67,7 +67,7 @@ class Faults:
         trace = self.execution.trace
         own = [episode for episode in self._paired if process in _find_victims(episode)]
         is_own = trace.process[self._restarts] == trace.process_code(process)
-        return np.append(self._restarts[is_own], _ends(own))
+        return concat(self._restarts[is_own], _ends(own))
 
     def describe(self) -> list[tuple[str, int]]:
         """A sentence and an event for each sort of fault that lasts."""
@@ -107,7 +107,7 @@ def _latest(execution: Execution, rows: Int64) -> Int64:
     """The last `MAX_FAULTS` events, and each process's last one before them."""
     earlier = rows[:-MAX_FAULTS][::-1]
     lasts = np.unique(execution.trace.process[earlier], return_index=True)[1]
-    return np.append(earlier[np.sort(lasts)][::-1], rows[-MAX_FAULTS:])
+    return concat(earlier[np.sort(lasts)][::-1], rows[-MAX_FAULTS:])
 
 
 def _ends(paired: list[Episode]) -> Int64:

@@ -23,7 +23,7 @@ import numpy as np
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
-from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by, unique
+from tracekit.base.arrays import Int64, combine_codes, concat, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.work import MIN_RETRIES, MIN_WAIT_NS, OPEN, Wait, Work, chronology_of
 
@@ -218,8 +218,8 @@ class _Judge:
         """Returns the repair that starts a wait anew. After very many, only the owner's count."""
         repairs = self.faults.repairs[self.order.are_after(self.faults.repairs, since)]
         if len(repairs) > 2 * MIN_ROUNDS:
-            repairs = np.append(repairs[2 * MIN_ROUNDS], self.faults.repairs_of(owner))
-        return self.order.last(np.append(repairs, since))
+            repairs = concat(repairs[2 * MIN_ROUNDS], self.faults.repairs_of(owner))
+        return self.order.last(concat(repairs, since))
 
     def _is_recent(self, log: RunLog, row: int) -> bool:
         """Whether the end is so near that no line needs to be read."""

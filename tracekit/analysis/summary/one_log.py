@@ -18,7 +18,7 @@ from tracekit.analysis.summary.panics import (
 )
 from tracekit.analysis.summary.tally import Gravity, Tally, column
 from tracekit.analysis.summary.testers import MAX_FAILURES, ends_with_pass, find_failures
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by
 from tracekit.english import trouble
 from tracekit.inputs.lines.levels import Level
 from tracekit.inputs.lines.table import LineTable
@@ -99,9 +99,7 @@ class CountedLog:
     def is_of_shutdown(self) -> Bool:
         """Which rows first appear during a final shutdown."""
         numbers = self.tally.ending.numbers
-        is_later: Bool = (
-            self._first_lines.numbers >= np.append(numbers, numbers[-1] + 1)[self._signal]
-        )
+        is_later: Bool = self._first_lines.numbers >= concat(numbers, numbers[-1] + 1)[self._signal]
         return is_later
 
     def count_near_end(self) -> Int64:

@@ -14,7 +14,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.summary.complaints import find_complaints
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_stream
 from tracekit.english import trouble
@@ -169,7 +169,7 @@ def _add(earlier: Tally, later: Tally) -> Tally:
         groups=_keep_latest(pa.table(columns).take(order_by(last))),
         ending=earlier.ending.followed_by(later.ending).take(slice(-ENDING, None)),
         ending_shapes=pa.concat_arrays([earlier.ending_shapes, later.ending_shapes])[-ENDING:],
-        failed_tests=np.append(earlier.failed_tests, later.failed_tests)[-ENDING:],
+        failed_tests=concat(earlier.failed_tests, later.failed_tests)[-ENDING:],
     )
 
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from tracekit.base.arrays import concat
 from tracekit.english import trouble
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ def find_failures(table: LineTable) -> list[list[int]]:
 
 def _find_reason(table: LineTable, verdict: int) -> list[int]:
     """Go prints a test's messages below its verdict, or with ``-v`` while it runs."""
-    is_reason = np.append(table.search(trouble.TEST_REASON), False)
+    is_reason = concat(table.search(trouble.TEST_REASON), False)
     if below := int(np.argmin(is_reason[verdict + 1 :])):
         return [verdict + below]
     is_boundary = table.search(f"{trouble.TEST_BEGINS}|{trouble.TEST_PASSED}|{trouble.TEST_FAILED}")

@@ -22,7 +22,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base import shell
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, unique
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, listed
 from tracekit.english.outcomes import (
@@ -167,7 +167,7 @@ def _find_confirmed_responses(labels: Values, execution: Execution) -> Int64:
     reads = has_value & is_read
     writes = has_value & ~is_read
 
-    word = np.append(labels.codes, -1)[calls.completion]
+    word = concat(labels.codes, -1)[calls.completion]
     some_word = np.full(len(calls), -1)
     some_word[version[writes]] = word[writes]
     retried = version[writes & (word != some_word[version])]

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
 from tracekit.checks.atomic_commit.transactions import (
     DECISION,
     VOTE,
@@ -93,7 +93,7 @@ def failed_before(transactions: Transactions, members: Members, up: Bool) -> Ans
     case, vote = members.join(votes, "txn", "process")
     since[case] = votes.at[vote]
     crashes = np.flatnonzero(transactions.crashes)
-    crash = np.append(crashes, NOT_KNOWN)[np.searchsorted(crashes, since)]
+    crash = concat(crashes, NOT_KNOWN)[np.searchsorted(crashes, since)]
     failed = (crash >= 0) & (transactions.process[crash] == members.process)
     failed[failed] = ~_surely_after(transactions, crash[failed], members.at[failed])
     is_known = up & transactions.assumed_whole.reaches(members.process, members.at)

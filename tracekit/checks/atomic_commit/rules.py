@@ -14,7 +14,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.atomic_commit.knowledge import (
@@ -493,7 +493,7 @@ def _why_unsettled(transactions: Transactions) -> Statement | None:
         return Statement(
             Why.NOT_SETTLED, "the run is not marked quiescent, so it may have ended too early"
         )
-    last = np.flatnonzero(np.append(transactions.first[1:], True)[: len(transactions.rows)])
+    last = np.flatnonzero(concat(transactions.first[1:], True)[: len(transactions.rows)])
     crashed = transactions.kind(Kind.CRASH) | transactions.named("commit.crash")
     down = [transactions.name(at) for at in last[crashed[last]]]
     if down:

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, difference, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.threads import parallel_map, slices
@@ -110,7 +110,7 @@ class Errors(Facts):
         numbers = np.arange(len(self))
         cause = np.where(self.root, numbers, self.cause)
         kept = (np.bincount(cause[~self.doubtful], minlength=len(self)) > 0)[cause]
-        number = np.append(np.where(kept, np.cumsum(kept) - 1, -1), -1)
+        number = concat(np.where(kept, np.cumsum(kept) - 1, -1), -1)
         return self[kept].caused_by(number[self.cause[kept]])
 
     @property
@@ -269,7 +269,7 @@ class LogicalClocks(RowView):
 
     def must_tick(self, rows: Int64) -> Bool:
         """Which of some events must advance their process's clock."""
-        is_exempt = isin(rows, np.append(self.copies, self.printed))
+        is_exempt = isin(rows, concat(self.copies, self.printed))
         must: Bool = self.convention.must[self.trace.kind[rows]] & ~is_exempt
         return must
 

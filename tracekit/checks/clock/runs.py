@@ -12,7 +12,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.clock.logical import CountingClocks
 from tracekit.checks.rules.rule import Finding, together
@@ -100,7 +100,7 @@ def _rows_by_run(clocks: CountingClocks) -> list[Int64]:
 def _number_runs(clocks: CountingClocks, starts: Int64) -> Int64:
     """Shape (n,): how often each row's process has started again."""
     program = clocks.execution.program_order
-    so_far = np.append(0, np.cumsum(isin(program.rows, starts)))
+    so_far = concat(0, np.cumsum(isin(program.rows, starts)))
     first = program.starts[clocks.trace.process]
     run: Int64 = so_far[first + program.index + 1] - so_far[first]
     return run

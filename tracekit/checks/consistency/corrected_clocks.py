@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Int64, concat, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why, code_of
 from tracekit.base.words import duration
 from tracekit.execution import Execution, Options
@@ -108,5 +108,5 @@ def _can_shorten(operations: Operations, slack: int) -> bool:
     process = operations.process[order]
     short = np.flatnonzero((end != NEVER) & (end - slack < start))
     low, high = (np.searchsorted(start, times[short], "right") for times in (end - slack, start))
-    turns = np.cumsum(np.append(0, process[1:] != process[:-1]))
+    turns = np.cumsum(concat(0, process[1:] != process[:-1]))
     return bool((turns[low] == turns[high - 1]).all()) and bool((operations.invoke >= 0).all())

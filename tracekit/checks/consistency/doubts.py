@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import listed
@@ -291,7 +291,7 @@ def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[State
         trace.processes[code]: code for code in unique(execution.operations.process).tolist()
     }
     codes = [-1 if name in whole else clients.get(name, -1) for name in peer.texts.to_pylist()]
-    rows = np.append(messages.orphans, messages.nameless[1])
+    rows = concat(messages.orphans, messages.nameless[1])
     sender = np.array([*codes, -1])[np.where(peer.filled[rows], peer.array[rows], -1)]
     rows = rows[sender >= 0]
     sender = sender[sender >= 0]

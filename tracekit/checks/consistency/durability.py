@@ -19,7 +19,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, union, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, union, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.consistency.examined import why_no_real_time, why_no_response
@@ -66,7 +66,7 @@ def judge_converging(execution: Execution, options: Options) -> CheckResult:
     if history.choice is None:
         return CheckResult(reasons=(history.undeclared or why_none(history.operations)[0],))
     subhistories = split_by_key(history)
-    unclear = np.append(subhistories.actions.malformed, subhistories.actions.lost)
+    unclear = concat(subhistories.actions.malformed, subhistories.actions.lost)
     if len(unclear):
         some = count(len(unclear), "operation")
         first = history.event(unclear.min())

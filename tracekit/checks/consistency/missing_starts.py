@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.history import DESCRIBED_BY_RESULT, history_of
 from tracekit.execution import Execution, Options
@@ -124,9 +124,9 @@ def with_starts(execution: Execution, *, longest: bool) -> Execution:
 
     # Another response with the same timestamp may have come after the next call began.
     _, tick, responses_at_tick = np.unique(end, return_inverse=True, return_counts=True)
-    free_from = np.append(end + (responses_at_tick[tick] == 1), log_start)
+    free_from = concat(end + (responses_at_tick[tick] == 1), log_start)
     start = np.where(is_long, np.minimum(free_from[previous], end), end)
-    start_row = np.where(is_long, np.append(last_row, -1)[previous], last_row)
+    start_row = np.where(is_long, concat(last_row, -1)[previous], last_row)
 
     timed = execution.assuming(history_of, lambda copy: replace(history, execution=copy))
     timed.operations = replace(

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.checks.dht.ring import IN, OUT, Lookups, Ring, Stays, on_the_way
 from tracekit.checks.rules.answers import MAYBE, YES
@@ -185,8 +185,8 @@ def is_wrong_on_stable_ring(ring: Ring, lookups: Lookups, objections: Objections
 def _is_stable_at(ring: Ring, at: Int64) -> Bool:
     """Returns at which events no change of the ring is nearer than its declared time to settle."""
     settle = ring.trace.run.bounds.get("settle_ns")
-    changes = np.append(ring.states.at[ring.states.changed], np.flatnonzero(ring.stops))
-    events = np.append(at, changes)
+    changes = concat(ring.states.at[ring.states.changed], np.flatnonzero(ring.stops))
+    events = concat(at, changes)
     moments = ring.time.moments(events)
     if settle is None or moments is None or (settle and not ring.time.known[events].all()):
         return np.zeros(len(at), np.bool_)

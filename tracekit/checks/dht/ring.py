@@ -13,7 +13,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
@@ -215,7 +215,7 @@ class Ring(Timeline):
 
         It is the length of the timeline if there is none.
         """
-        stops = np.append(np.flatnonzero(self.stops), len(self.rows))
+        stops = concat(np.flatnonzero(self.stops), len(self.rows))
         return stops[np.searchsorted(stops, at, "right")]
 
     @cached_property
@@ -243,7 +243,7 @@ class Ring(Timeline):
             | ~self.shows(self.present("dht.predecessor"))[self.process[at]]
         )
         says = np.stack([node[at], self.incarnation[at], member, successor, predecessor])
-        changed = np.append(True, (says[:, 1:] != says[:, :-1]).any(axis=0))[: len(at)]
+        changed = concat(True, (says[:, 1:] != says[:, :-1]).any(axis=0))[: len(at)]
         return States(
             at=at,
             node=node[at],
@@ -264,8 +264,8 @@ class Ring(Timeline):
         """
         states = self.states
         member = (self.states.member == IN) & self.states.known
-        again = np.append(np.diff(states.node) == 0, False)[: len(states)]
-        lives_on = again & np.append(np.diff(states.incarnation) == 0, False)[: len(states)]
+        again = concat(np.diff(states.node) == 0, False)[: len(states)]
+        lives_on = again & concat(np.diff(states.incarnation) == 0, False)[: len(states)]
         goes_on = lives_on & member & np.roll(member, -1)
         first = member & ~np.roll(goes_on, 1)
         last = member & ~goes_on
@@ -287,12 +287,12 @@ class Ring(Timeline):
         states = self.states
         left = states.member == OUT
         since = np.where(left, states.at, self._next_stop(states.at))
-        again = np.append(np.diff(states.node) == 0, False)[: len(states)]
+        again = concat(np.diff(states.node) == 0, False)[: len(states)]
         until = np.where(again, np.roll(states.at, -1), self.last[states.process])
         # A process that does not record joins may have its nodes back on the ring as soon as it
         # restarts.
         joins = self.shows(self.texts("dht.status", lambda text: int(text == "joining")) == 1)
-        down = since + np.append(self.kind(Kind.CRASH), False)[since]
+        down = since + concat(self.kind(Kind.CRASH), False)[since]
         until = np.where(left | joins[states.process], until, np.minimum(until, down))
         # While its host is away, another one may have taken over a node's position.
         sure = (since < until) & ~self._is_shared
@@ -397,7 +397,7 @@ class Ring(Timeline):
         starts = np.flatnonzero(self.named(name) & (self.call >= 0))
         starts = starts[order_by(self.call[starts])]
         calls = self.call[starts]
-        start_or_none = np.append(starts, -1)
+        start_or_none = concat(starts, -1)
         call = self.call[at]
 
         width = len(self.rows)
@@ -500,7 +500,7 @@ class Ring(Timeline):
     def failed(self) -> Int64:
         """Shape (copies,): the event at which the host lost the copy in a failure, or else -1."""
         copies = self.copies
-        resets = np.append(self.resets, len(self.rows))
+        resets = concat(self.resets, len(self.rows))
         after = resets[np.searchsorted(resets, copies.at)]
         return np.where(copies.held & (after <= self.last[copies.process]), after, -1)
 

@@ -15,7 +15,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, concat, isin
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.dht.lookups import (
@@ -201,9 +201,7 @@ def placement(ring: Ring) -> Finding:
     # A node that leaves hands its keys over. Without replication, one that crashes loses them.
     states = ring.states
     departed = states.node[(states.member == OUT) & (len(members) > 0)]
-    stores = stores[
-        (position[stores.at] >= 0) & isin(node[stores.at], np.append(members, departed))
-    ]
+    stores = stores[(position[stores.at] >= 0) & isin(node[stores.at], concat(members, departed))]
     stores = stores[~isin(stores.key, ring.key[ring.named("dht.delete")])]
 
     def find_owners(at: Int64) -> Int64:
@@ -217,7 +215,7 @@ def placement(ring: Ring) -> Finding:
         return describe_misplaced_key(ring, int(keys.at[case]), int(owners[case]))
 
     # A node without states may be the true owner.
-    named = np.append(ring.members.successor, ring.members.predecessor)
+    named = concat(ring.members.successor, ring.members.predecessor)
     has_strangers = len(at_strangers) > 0 or not isin(named[named >= 0], ring.states.node).all()
     answers = unless(has_strangers, answer(keys.among(at_owner, "key")))
     why = Statement(Why.EVENTS_MISSING, "some nodes have no line that puts them on the ring")

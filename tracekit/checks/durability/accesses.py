@@ -9,7 +9,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin, union
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, union
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
@@ -88,7 +88,7 @@ def _find_final(execution: Execution) -> Bool:
 
 
 def _why_unreadable(history: History) -> list[Statement]:
-    unreadable = np.append(history.actions.malformed, history.actions.lost)
+    unreadable = concat(history.actions.malformed, history.actions.lost)
     unclear = union(unreadable, np.flatnonzero(history.operations.doubtful))
     if not len(unclear):
         return []

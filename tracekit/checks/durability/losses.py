@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement
 from tracekit.checks.consistency.convergence.final_reads import SETTLE
@@ -89,13 +89,13 @@ def find_losses(execution: Execution) -> tuple[list[Losses], list[Statement]]:
 
 def _number_jointly(first: Int64, second: Int64) -> tuple[Int64, Int64]:
     """Replaces the numbers of two arrays by their ranks among all of them."""
-    ranks = factorize(np.append(first, second))[1]
+    ranks = factorize(concat(first, second))[1]
     return ranks[: len(first)], ranks[len(first) :]
 
 
 def _pair_jointly(first: Accesses, second: Accesses) -> tuple[Int64, Int64]:
     """Gives each pair of a key and a value a small number, which is the same in both tables."""
-    pairs = combine_codes(np.append(first.key, second.key), np.append(first.value, second.value))
+    pairs = combine_codes(concat(first.key, second.key), concat(first.value, second.value))
     return _number_jointly(pairs[: len(first)], pairs[len(first) :])
 
 
@@ -232,10 +232,10 @@ class _Audit:
 
         # Compare each write with the oldest and the newest of its client's values that were read.
         oldest = _find_largest(read_group, np.arange(len(traced)), write_group, -1)
-        oldest_end = np.append(self.latest_end[source], NEVER)[oldest]
+        oldest_end = concat(self.latest_end[source], NEVER)[oldest]
         newest_end = _find_largest(read_group, self.latest_end[source], write_group, BEGINNING - 1)
         start = self.start[writes.at]
-        stale_read = np.where(oldest_end < start, np.append(traced, -1)[oldest], stale_read)
+        stale_read = np.where(oldest_end < start, concat(traced, -1)[oldest], stale_read)
         has_other_values = blank_count + _count_equal(read_group, write_group) < read_count
         return stale_read, self.is_read & ~has_other_values & (newest_end < start)
 
@@ -293,15 +293,15 @@ class _Audit:
         writes = self.writes
         pair, seen_pair = _pair_jointly(self.objects.writes, self.objects.seen)
         survivors = self.objects.writes[isin(pair, seen_pair)]
-        keys = np.append(survivors.key, writes.key)
+        keys = concat(survivors.key, writes.key)
         size = len(survivors)
 
         # Both counts include all survivors of smaller keys, so those cancel out.
         starts = combine_codes(
-            keys, factorize(np.append(self.start[survivors.at], self.latest_end[writes.at]))[1]
+            keys, factorize(concat(self.start[survivors.at], self.latest_end[writes.at]))[1]
         )
         ends = combine_codes(
-            keys, factorize(np.append(self.latest_end[survivors.at], self.start[writes.at]))[1]
+            keys, factorize(concat(self.latest_end[survivors.at], self.start[writes.at]))[1]
         )
         started = np.searchsorted(np.sort(starts[:size]), starts[size:], "right")
         finished = np.searchsorted(np.sort(ends[:size]), ends[size:], "left")

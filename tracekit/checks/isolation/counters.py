@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by
 from tracekit.base.statements import Why
 from tracekit.checks.isolation.dictionary import NIL
 from tracekit.checks.isolation.initial import before_changes
@@ -37,7 +37,7 @@ class Counters:
     def __init__(self, txns: Transactions, steps: MicroOps) -> None:
         # Replace the codes of the values by the numbers that they stand for.
         initial = NIL if txns.declared_initial is None else txns.declared_initial
-        codes, code_index = factorize(np.append(steps.value, np.int64(initial)))
+        codes, code_index = factorize(concat(steps.value, np.int64(initial)))
         amounts = np.array([_amount(txns, code) for code in codes.tolist()])[code_index]
         self.initial = int(amounts[-1])
         amounts = amounts[:-1]

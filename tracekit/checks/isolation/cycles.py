@@ -25,7 +25,15 @@ from itertools import pairwise
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, inverse_permutation, isin, order_by
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    concat,
+    difference,
+    inverse_permutation,
+    isin,
+    order_by,
+)
 from tracekit.base.immutable import immutable
 from tracekit.checks.isolation.graph import Decision, Graph, likely_order
 from tracekit.checks.isolation.relations import NONE, Edges, Kind, edges
@@ -91,7 +99,7 @@ def shortest(
         cyclic &= within
     cyclic &= (graph.edges.kind != Kind.RW) | ~isin(graph.edges.at, reported)
     cyclic[decision.inferred :] &= ~isin(graph.edges.via[decision.inferred :], reported)
-    place = np.append(
+    place = concat(
         inverse_permutation(likely_order(txns)), np.zeros(graph.nodes.time_nodes, np.int64)
     )
     for rank, orders in enumerate(ORDERS):
@@ -187,7 +195,7 @@ def _simplify(all_edges: Edges, cycle: Int64) -> Int64:
             inner = all_edges.kind[cycle[first]] != Kind.RW
             return _simplify(
                 all_edges,
-                cycle[first:second] if inner else np.append(cycle[second:], cycle[:first]),
+                cycle[first:second] if inner else concat(cycle[second:], cycle[:first]),
             )
     return cycle
 
@@ -267,7 +275,7 @@ def _justification(txns: Transactions, decision: Decision, edge: int) -> Int64:
     if len(direct):
         return direct[[np.argmin(all_edges.to[direct])]]
 
-    among = np.append(np.flatnonzero(usable), np.arange(len(all_edges), len(graph.tail)))
+    among = concat(np.flatnonzero(usable), np.arange(len(all_edges), len(graph.tail)))
     tail, head = graph.nodes.ends(opposite)
     paths = graph.paths(np.stack([head, tail], axis=1), _length_mask(graph), len(among), among)
     return paths[0]

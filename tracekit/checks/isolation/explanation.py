@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import count, listed
 from tracekit.checks.consistency.ladder import ruled_out
@@ -211,7 +211,7 @@ def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation
     same_key = np.flatnonzero(
         isin(txns.steps.txn, txns.steps.txn[steps]) & (txns.steps.key == txns.steps.key[at])
     )
-    builder = _WitnessBuilder(txns, txns.steps.txn[steps], np.append(steps, same_key))
+    builder = _WitnessBuilder(txns, txns.steps.txn[steps], concat(steps, same_key))
     did = txns.describe(at, steps[0])
     also = txns.describe(steps[0], at)
     sentence = SENTENCES[anomaly]
@@ -309,7 +309,7 @@ def of_conflict(txns: Transactions, steps: Int64) -> Violation:
     on_same_key = isin(txns.steps.key, txns.steps.key[shown])
     changes = np.flatnonzero(on_same_key & (txns.steps.f != F.READ) & ~txns.failed[txns.steps.txn])
     nearest_first = changes[order_by(np.abs(changes - shown[0]))]
-    relevant = np.append(np.sort(nearest_first[: MAX_TRANSACTIONS // 3]), shown)
+    relevant = concat(np.sort(nearest_first[: MAX_TRANSACTIONS // 3]), shown)
     builder = _WitnessBuilder(txns, txns.steps.txn[relevant], relevant)
 
     clauses = [builder.did(step) for step in shown[:4].tolist()]

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int32, Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, concat, inverse_permutation, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Statement
 from tracekit.checks.consistency.digraph import adjacency, narrow, topological_order
@@ -73,7 +73,7 @@ class Nodes:
         Each snapshot comes right before its commit, and time nodes come last.
         """
         own = np.stack([txns, self.commit(txns)], axis=1).ravel() if self.split else txns
-        return np.append(own, self.txns + np.arange(self.time_nodes))
+        return concat(own, self.txns + np.arange(self.time_nodes))
 
 
 class Graph:
@@ -184,7 +184,7 @@ class Graph:
         """
         pairs = np.stack([self.head[through], self.tail[through]], axis=1)
         paths = self.paths(pairs, counts, effort, np.flatnonzero(self.scc_of_edge != NONE))
-        return [np.append(path, edge) for path, edge in zip(paths, through, strict=False)]
+        return [concat(path, edge) for path, edge in zip(paths, through, strict=False)]
 
     def paths(
         self, pairs: Int64, counts: Bool, effort: int, among: Int64 | None = None
@@ -199,7 +199,7 @@ class Graph:
         first, edge_number = adjacency(len(self.nodes), self.tail[among], among, self._work)
         head = narrow(self.head[edge_number])
         # The edges from snapshots to their commits neither count nor appear in a path.
-        counts = np.append(counts, np.zeros(len(self.tail) - len(counts), np.bool_))
+        counts = concat(counts, np.zeros(len(self.tail) - len(counts), np.bool_))
 
         buffer = np.empty(len(self.nodes) + 64 * len(pairs), np.int64)
         ends = np.empty(len(pairs), np.int64)
@@ -228,7 +228,7 @@ def likely_order(txns: Transactions) -> Int64:
     """
     operations = txns.execution.operations
     if operations.real_time.column is not None or (txns.start != BEGINNING).any():
-        return np.append(txns.initial, order_by(txns.end))
+        return concat(txns.initial, order_by(txns.end))
 
     session_sizes = np.bincount(operations.process)
     session_starts = np.cumsum(session_sizes) - session_sizes
@@ -236,7 +236,7 @@ def likely_order(txns: Transactions) -> Int64:
     progress: NDArray[Any] = np.empty(len(turn))
     progress[txns.by_session] = turn / session_sizes.repeat(session_sizes)
     progress[~txns.ok] = 1
-    return np.append(txns.initial, order_by(progress))
+    return concat(txns.initial, order_by(progress))
 
 
 def reads_from(txns: Transactions, reads: Reads) -> Edges:

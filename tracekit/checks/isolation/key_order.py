@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.isolation.relations import NONE, Anomalies, Edges, Kind, Reads, edges, final
 from tracekit.checks.isolation.tables import paired
@@ -103,7 +103,7 @@ def directly_before(group: Int64, start: Int64, end: Int64) -> tuple[Int64, Int6
     Pairs with a third interval in between are left out.
     """
     # Give each group its own range of times, so that one search serves all groups.
-    times = unique(np.append(start, end))
+    times = unique(concat(start, end))
     group_start = np.searchsorted(unique(group), group) * len(times)
     start = group_start + np.searchsorted(times, start)
     end = group_start + np.searchsorted(times, end)
@@ -112,7 +112,7 @@ def directly_before(group: Int64, start: Int64, end: Int64) -> tuple[Int64, Int6
     ended_before = np.searchsorted(end[by_end], start)
 
     # Of those, one that ended before another one began is not a direct predecessor.
-    latest_start = np.append(0, np.maximum.accumulate(start[by_end]))[ended_before]
+    latest_start = concat(0, np.maximum.accumulate(start[by_end]))[ended_before]
     first_direct = np.searchsorted(end[by_end], np.maximum(latest_start, group_start))
     later, earlier = expand_ranges(first_direct, ended_before)
     return by_end[earlier], later

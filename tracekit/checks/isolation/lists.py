@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Why
 from tracekit.checks.isolation.dictionary import NIL, Dictionary
 from tracekit.checks.isolation.relations import (
@@ -104,9 +104,9 @@ class Lists:
         """
         owner, value = _elements(self.txns, lists.value)
         append = lookup(self._names(self._appends), paired(lists.key[owner], value, self._width))[0]
-        aborted = np.append(self.txns.failed[self._appends.txn], False)[append]
+        aborted = concat(self.txns.failed[self._appends.txn], False)[append]
         good = (append != NONE) & ~aborted
-        extended = np.append(good[1:] & (owner[1:] == owner[:-1]), False)[: len(good)]
+        extended = concat(good[1:] & (owner[1:] == owner[:-1]), False)[: len(good)]
         wrong = {
             "garbage-read": append == NONE,
             "dirty-update": aborted & extended,
@@ -142,7 +142,7 @@ class Lists:
             lists.at[longest[diverging]], lists.at[diverging]
         )
 
-        contradictory_keys = np.append(lists.key[diverging], duplicates.key)
+        contradictory_keys = concat(lists.key[diverging], duplicates.key)
         self._ordered = ~isin(np.arange(len(longest_of_key)), contradictory_keys)
         self._chosen = in_longest[self._ordered[self._appends.key[in_longest]]]
         self.order = self._appends[self._chosen]
@@ -196,7 +196,7 @@ class Lists:
         begin = np.searchsorted(self.order.key, reads.key)
         end = begin + self._length[self._list[has_order]]
         own_begin = end - own_count
-        position = np.append(self._position, NONE)
+        position = concat(self._position, NONE)
         ends_with_own = (position[first_own] == own_begin) & (position[next_append - 1] == end - 1)
         misses_own = (own_count > 0) & ~ends_with_own
 
@@ -210,7 +210,7 @@ class Lists:
         sees_future = next_is_own & (begin <= next_position) & (next_position < end)
 
         is_final = final(appends)
-        sees_intermediate = ~misses_own & ~is_own_source & ~np.append(is_final, True)[source]
+        sees_intermediate = ~misses_own & ~is_own_source & ~concat(is_final, True)[source]
 
         own_earlier_at = steps.at[own_last(steps, is_append)[read_rows]]
         anomalies = self._anomalies | {
@@ -281,7 +281,7 @@ def _elements(txns: Transactions, lists: Int64) -> tuple[Int64, Int64]:
     ]
     if not parsed:
         return owner, code
-    owner, code = np.append(np.stack([owner, code]), np.array(parsed).T, axis=1)
+    owner, code = np.hstack([np.stack([owner, code]), np.array(parsed).T])
     order = order_by(owner)
     return owner[order], code[order]
 

@@ -12,7 +12,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, concat, isin
 from tracekit.checks.isolation.relations import (
     NONE,
     Anomalies,
@@ -130,8 +130,8 @@ def alternatives(
     repeats = np.fromiter(map(len, further), np.int64)
     further_values = np.fromiter(chain.from_iterable(further), np.int32)
 
-    read_of = np.append(np.arange(len(reads)), scanning.repeat(repeats))
-    return read_of, replace(reads[read_of], value=np.append(reads.value, further_values))
+    read_of = concat(np.arange(len(reads)), scanning.repeat(repeats))
+    return read_of, replace(reads[read_of], value=concat(reads.value, further_values))
 
 
 def _classify_unexplained(

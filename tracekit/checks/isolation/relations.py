@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, factorize
+from tracekit.base.arrays import Bool, concat, factorize
 from tracekit.base.immutable import immutable
 from tracekit.checks.isolation.tables import Ints, Relation
 from tracekit.checks.isolation.transactions import MicroOps, Transactions
@@ -143,7 +143,7 @@ def lookup(table: Ints, wanted: Ints) -> tuple[Ints, Ints]:
     """
     if not len(table) or not len(wanted):
         return np.full(len(wanted), NONE, np.int32), np.zeros(len(wanted), np.int32)
-    distinct, codes = factorize(np.append(table, wanted))
+    distinct, codes = factorize(concat(table, wanted))
     table, wanted = np.split(codes, [len(table)])
     first = np.full(len(distinct), NONE, np.int32)
     first[table[::-1]] = np.arange(len(table), dtype=np.int32)[::-1]

@@ -7,7 +7,7 @@ from itertools import chain
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Int64, concat, inverse_permutation, order_by
 from tracekit.checks.consistency.digraph import adjacency, narrow
 from tracekit.checks.isolation import registers
 from tracekit.checks.isolation.choices import Choices
@@ -115,7 +115,7 @@ class Replay:
         source = self._write_index[versions.write_of(reads.writer, reads.key)]
         overwriter = np.where(reads.writer == initial, first_of_key[reads.key], next_write[source])
         has_several = overwriter != seen
-        in_between = self._write_row[np.append(overwriter, seen[has_several])]
+        in_between = self._write_row[concat(overwriter, seen[has_several])]
         return _overwritten(reads + reads[has_several], versions.writes[in_between], initial)
 
     def _object_to_conflicts(self, unseen: Ints) -> Choices:

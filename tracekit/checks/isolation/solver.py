@@ -9,7 +9,7 @@ import numpy as np
 from pysat.formula import IDPool
 from pysat.solvers import Minicard
 
-from tracekit.base.arrays import Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Int64, concat, inverse_permutation, order_by
 from tracekit.checks.isolation.choices import Choices
 from tracekit.checks.isolation.graph import Graph
 from tracekit.checks.isolation.relations import NONE
@@ -75,9 +75,9 @@ class Solver:
         for literal in of_edge[choices.best(cost)[choices.option]].tolist():
             self._order_by_assumption.pop(-literal, None)
 
-        self._of_edge = np.append(self._of_edge, of_edge)
-        self._of_option = np.append(self._of_option, of_option)
-        self._cost = np.append(self._cost, cost)
+        self._of_edge = concat(self._of_edge, of_edge)
+        self._of_option = concat(self._of_option, of_option)
+        self._cost = concat(self._cost, cost)
         self.budget.take(50 * len(of_edge))
 
     def _encode_edges(self, tail: Int64, head: Int64) -> Int64:

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Int64, concat, order_by, unique
 from tracekit.base.words import count
 from tracekit.checks.isolation.choices import Choices
 from tracekit.checks.isolation.graph import (
@@ -97,17 +97,17 @@ def _list_predecessors(versions: Versions, reads: Reads) -> tuple[Int64, Int64, 
 
     ordered_write = versions.write_of(order.head, txns.steps.key[order.to])
     readers_write = versions.write_of(reads.txn, reads.key)
-    write = np.append(ordered_write, readers_write)
+    write = concat(ordered_write, readers_write)
     exists = write != NONE
     write = write[exists]
-    predecessor = np.append(order.tail, reads.writer)[exists]
-    at = np.append(order.to, at_or(writes.at, readers_write))[exists]
+    predecessor = concat(order.tail, reads.writer)[exists]
+    at = concat(order.to, at_or(writes.at, readers_write))[exists]
 
     blind = np.flatnonzero(np.bincount(write, minlength=len(writes)) == 0)
     return (
-        np.append(write, blind),
-        np.append(predecessor, np.full(len(blind), txns.initial)),
-        np.append(at, writes.at[blind]),
+        concat(write, blind),
+        concat(predecessor, np.full(len(blind), txns.initial)),
+        concat(at, writes.at[blind]),
     )
 
 

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
@@ -160,7 +160,7 @@ class Transactions:
         if not listed_count and not len(self.keys):
             key[(f != F.UNKNOWN) & (f != F.SCAN)] = self.keys.code("the register")
 
-        plain_rows = np.append(operations.row[plain], self.row[plain])
+        plain_rows = concat(operations.row[plain], self.row[plain])
         codes, self.values = encode(
             (items.get("value"), members),
             (self.execution.trace.get("value"), plain_rows),
@@ -174,7 +174,7 @@ class Transactions:
             np.concatenate([txn, plain], dtype=np.int32),
             f,
             key,
-            np.append(listed_values, plain_values),
+            concat(listed_values, plain_values),
         )
         self.steps = MicroOps(*columns)
         self.version = self._read_versions(items, members)
@@ -201,7 +201,7 @@ class Transactions:
         stores = self.ok[plain] & isin(f, (F.WRITE, F.APPEND)) & ~by_response
         if stores.any():
             is_acknowledgment = pc.is_in(self.values.recorded, pa.array(ACKNOWLEDGEMENTS))
-            acknowledges = np.append(numbers_of(is_acknowledgment), True)[response]
+            acknowledges = concat(numbers_of(is_acknowledgment), True)[response]
             names_other_value = stores & ~echoes & ~acknowledges
             if are_exceptions(names_other_value, stores & echoes):
                 why = "whose response names a different value than was written"
@@ -289,13 +289,13 @@ class Transactions:
             differs[rows] |= self._differ(name, column, asked_step[rows], reported_step[rows])
 
         why = "whose response lists different steps than the invocation"
-        self.skip(np.append(txns[owner[differs]], txns[surplus < 0]), why, Why.CONTRADICTORY)
+        self.skip(concat(txns[owner[differs]], txns[surplus < 0]), why, Why.CONTRADICTORY)
 
     @staticmethod
     def _differ(name: str, column: Column, first: Int64, second: Int64) -> Bool:
         """Whether a field of some steps still differs from that of others, ignoring spelling."""
         codes, texts = encode(
-            (_unquote(column) if name == "key" else column, np.append(first, second)),
+            (_unquote(column) if name == "key" else column, concat(first, second)),
             json=name == "value",
         )
         if name == "f":

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import inverse_permutation, isin, unique
+from tracekit.base.arrays import concat, inverse_permutation, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.caveats import UNWRITTEN
 from tracekit.checks.consistency.doubts import NEW_VALUES, doubts_of, only
@@ -219,7 +219,7 @@ def _violations(
     repeats = _describe_repeats(versions, anomalies)
     if decision.order is None:
         reported = np.concatenate(
-            [[NONE], *(np.append(group.at, group.other) for group in anomalies.values())]
+            [[NONE], *(concat(group.at, group.other) for group in anomalies.values())]
         )
         shown = cycles.shortest(versions, decision, reported[reported != NONE])
         violations += [

@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.caveats import UNWRITTEN
 from tracekit.checks.consistency.history import history_of
@@ -179,7 +179,7 @@ class Versions:
 
         They say that they committed, or a committed transaction read from them.
         """
-        committed = np.append(self.txns.ok, True)
+        committed = concat(self.txns.ok, True)
         committed[self.lists.order.txn] = True
         reads = reads[~committed[reads.writer]]
         writers = defaultdict(list)
@@ -240,7 +240,7 @@ class Versions:
 
         A last number is appended that matches nothing.
         """
-        return np.append(paired(self.writes.key, self.writes.txn, len(self.txns) + 1), NEVER)
+        return concat(paired(self.writes.key, self.writes.txn, len(self.txns) + 1), NEVER)
 
     def sources(self, read: Reads) -> MicroOps:
         """The other transactions' writes that would explain one read."""

@@ -24,7 +24,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, factorize, inverse_permutation, isin, order_by
+from tracekit.base.arrays import Int64, concat, factorize, inverse_permutation, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.consistency.causal.past import CausalPast
@@ -58,7 +58,7 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
     """
     txns = versions.txns
     reads = versions.reads
-    ambiguous = np.append(reads.txn[reads.writer == NONE], versions.counters.reads.txn)
+    ambiguous = concat(reads.txn[reads.writer == NONE], versions.counters.reads.txn)
     decision = _decide(versions, reads[reads.writer != NONE], level, budget)
     if decision.order is None or decision.reason or not len(ambiguous):
         return decision
@@ -95,7 +95,7 @@ def _guess_writers(versions: Versions, position: Int64) -> Reads:
 
     # A name stands for a key and a value.
     wanted_pairs = paired(wanted.key, wanted.value, len(txns.values) + 1)
-    _, names = factorize(np.append(txns.pairs(writes), wanted_pairs))
+    _, names = factorize(concat(txns.pairs(writes), wanted_pairs))
     write_name, read_name = np.split(names, [len(writes)])
     write_rank = paired(write_name, position[writes.txn], len(position))
     read_rank = paired(read_name, position[wanted.txn], len(position))
@@ -105,7 +105,7 @@ def _guess_writers(versions: Versions, position: Int64) -> Reads:
     order = order_by(write_rank)
     before = np.searchsorted(write_rank[order], read_rank) - 1
     after = np.searchsorted(write_rank[order], read_rank, "right")
-    nearest = np.append(order, NONE)[np.stack([before, after])]
+    nearest = concat(order, NONE)[np.stack([before, after])]
     candidates = np.vstack([at_or(writes.txn, nearest), np.full(len(read_of), txns.initial)])
     write_fits = at_or(write_name, nearest) == read_name
     initial_fits = wanted.value == versions.initial.values[wanted.key]
@@ -274,7 +274,7 @@ class _Sweep:
         past = CausalPast(
             order,
             (causes.tail, causes.head),
-            np.append(self.session, np.int64(0)),
+            concat(self.session, np.int64(0)),
             (reads.txn, reads.key, source),
         )
         followed = np.flatnonzero(isin(writes.txn, causes.tail))

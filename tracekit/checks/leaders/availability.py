@@ -22,7 +22,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.reigns import CRASHED, STEPPED_DOWN, Reigns, first_from
 from tracekit.checks.leaders.roles import Roles
@@ -131,7 +131,7 @@ class Availability:
 
         is_last = np.diff(self._section, append=-1) != 0
         last = np.flatnonzero(serves | is_last)
-        first = np.append(0, last + 1)[:-1]
+        first = concat(0, last + 1)[:-1]
         is_eventful = (first < last) | ~serves[last] | (begun_reign[last] >= 0)
         first = first[is_eventful]
         last = last[is_eventful]
@@ -140,7 +140,7 @@ class Availability:
         attempt = self._find_first(signs.shows == State.WAITING, first, last + 1)
         new = begun_reign[last]
         old = np.where(new >= 0, new - 1, np.maximum.accumulate(begun_reign)[last])
-        old_section = np.append(self.view.sections.of(self.reigns.at), -1)[old]
+        old_section = concat(self.view.sections.of(self.reigns.at), -1)[old]
         old[old_section != self._section[last]] = -1
         return Gaps(
             at=signs.at[last],
@@ -174,9 +174,9 @@ class Availability:
 
     def _find_first(self, is_wanted: Bool, first: Int64, stop: Int64) -> Int64:
         """Returns the first wanted event in each range of signs, or -1."""
-        wanted = np.append(np.flatnonzero(is_wanted), len(is_wanted))
+        wanted = concat(np.flatnonzero(is_wanted), len(is_wanted))
         sign = wanted[np.searchsorted(wanted, first)]
-        return np.where(sign < stop, np.append(self.signs.at, -1)[sign], -1)
+        return np.where(sign < stop, concat(self.signs.at, -1)[sign], -1)
 
     # Outages
 
@@ -280,7 +280,7 @@ class Availability:
     def _find_recorded_end(self, old: Int64, gaps: Gaps) -> Int64:
         """Returns where each old leader crashed or stepped down, if that opened its gap; else -1."""
         is_recorded = isin(self.reigns.ending, (CRASHED, STEPPED_DOWN))
-        end = np.append(np.where(is_recorded, self.reigns.until, -1), -1)[old]
+        end = concat(np.where(is_recorded, self.reigns.until, -1), -1)[old]
         when = self._time_of(end)
         # Its last messages may arrive after it. Service that is much later had another leader.
         is_recent = when >= self._time_of(gaps.served) - TAKEOVER_NS
@@ -295,16 +295,16 @@ class Availability:
             states[self.signs.at] = self.signs.state
             at = at[~isin(view.carry_forward(states, states >= 0)[at], RESTARTING)]
         peers = view.texts(server.PEER, lambda name: view.codes.get(name, -1), at)
-        leader = np.append(self.reigns.leader, -1)[old]
+        leader = concat(self.reigns.leader, -1)[old]
         since = np.maximum(self._time_of(gaps.served), self.time[noticed] - DETECTION_NS)
-        lost = np.append(at, -1)[first_from(peers, self.time[at], leader, since, "left")]
+        lost = concat(at, -1)[first_from(peers, self.time[at], leader, since, "left")]
         return np.where((leader >= 0) & (self._time_of(lost) <= self.time[noticed]), lost, -1)
 
     def _find_isolation(self, gaps: Gaps, ended: Int64) -> Int64:
         """Returns where each leader lost its last peer, if it soon gave up and nobody took over."""
         process = self.view.process
         losses = np.flatnonzero(self.view.named(server.UNREACHABLE))
-        loss = np.append(losses, -1)[np.searchsorted(losses, ended) - 1]
+        loss = concat(losses, -1)[np.searchsorted(losses, ended) - 1]
         since = np.maximum(self._time_of(gaps.served), self.time[ended] - DETECTION_NS)
         is_cause = (process[loss] == process[ended]) & (self._time_of(loss) > since)
         is_long = self.time[gaps.at] - self.time[ended] > DETECTION_NS
@@ -321,13 +321,13 @@ class Availability:
         following = first_from(
             sections.of(attempts), self.time[attempts], sections.of(gaps.at), seen_at, "left"
         )
-        after_leader = self._earliest(np.append(attempts, -1)[following], gaps.at)
+        after_leader = self._earliest(concat(attempts, -1)[following], gaps.at)
         has_run_on = seen_at > self._time_of(noticed)
         latest = np.select([noticed < 0, has_run_on], [gaps.at, after_leader], noticed)
 
         # A follower that complains much later than another one had a leader in between.
         losses = np.flatnonzero((signs.state == State.WAITING) & (signs.previous == State.SERVING))
-        loss = np.append(losses, -1)[np.searchsorted(losses, gaps.stop) - 1]
+        loss = concat(losses, -1)[np.searchsorted(losses, gaps.stop) - 1]
         last_loss = np.where(loss >= gaps.start, signs.at[loss], -1)
         is_late = self._time_of(last_loss) > self.time[latest] + DETECTION_NS
         return np.select([ended >= 0, is_late], [ended, last_loss], latest)

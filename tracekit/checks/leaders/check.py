@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.leaders.availability import Availability, Outages
@@ -258,8 +258,8 @@ def _find_vacancies(availability: Availability, failed: Int64) -> Vacancies:
     reigns = availability.reigns
     outages = availability.outages
     gaps = availability.gaps[outages.gap]
-    ending = np.append(reigns.ending, -1)[gaps.old]
-    reign_ended = np.append(time[reigns.until], -1)[gaps.old]
+    ending = concat(reigns.ending, -1)[gaps.old]
+    reign_ended = concat(time[reigns.until], -1)[gaps.old]
 
     is_noticed = outages.latest != outages.until
     last_known = np.where(time[outages.last_seen] > time[outages.at], outages.last_seen, outages.at)
@@ -268,7 +268,7 @@ def _find_vacancies(availability: Availability, failed: Int64) -> Vacancies:
     until = np.where(gaps.is_open, last_event, outages.until)
 
     signs = availability.signs.at
-    failures = np.append(0, np.cumsum(isin(signs, failed) | view.named(NOT_SERVING)[signs]))
+    failures = concat(0, np.cumsum(isin(signs, failed) | view.named(NOT_SERVING)[signs]))
     has_failed = failures[gaps.stop] > failures[gaps.start]
     is_change = (gaps.old >= 0) & (gaps.new >= 0)
     has_resigned = is_change & outages.is_dated & view.named(NOT_SERVING)[at]
@@ -276,7 +276,7 @@ def _find_vacancies(availability: Availability, failed: Int64) -> Vacancies:
     is_vacant = (ending != STILL_LEADING) & is_over & (time[at] < time[until])
 
     # Nobody else can have led between two consecutive terms.
-    terms = np.append(reigns.term, -1)
+    terms = concat(reigns.term, -1)
     is_next = (terms[gaps.old] >= 0) & (terms[gaps.new] == terms[gaps.old] + 1)
     is_recorded = isin(ending, (-1, CRASHED, STEPPED_DOWN))
     certain = is_recorded & (is_next | availability.roles.all_recorded)

@@ -6,7 +6,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.checks.leaders.availability import Availability
 from tracekit.checks.leaders.reigns import reigns_of, times_of
 from tracekit.checks.leaders.roles import Roles, has_marks, has_raft_roles, other_roles, raft_roles
@@ -104,7 +104,7 @@ class Ending:
     def others(self) -> list[str]:
         """The servers that would still be serving, if only a minority is cut off."""
         is_gone = isin(self.last.state, (State.STOPPED, State.DEAD))
-        affected = unique(np.append(self.attempts.server, self.last.server[is_gone]))
+        affected = unique(concat(self.attempts.server, self.last.server[is_gone]))
         if self.leader >= 0:
             is_minority = 2 * len(unique(self.attempts.server)) <= self.size
             return [self.view.name(self.leader)] if is_minority else []

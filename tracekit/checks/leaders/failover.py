@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count, duration, duration_between, listed
 from tracekit.checks.leaders.availability import Availability
@@ -182,8 +182,8 @@ def outages(execution: Execution) -> Int64:
 
     successes = np.sort(end[ok])
     # Period k lies between success k - 1 and success k. It runs from its first attempt to its last.
-    starts = np.append(begin.min(), successes)
-    stops = np.append(successes, end.max())
+    starts = concat(begin.min(), successes)
+    stops = concat(successes, end.max())
     first = stops.copy()
     last = starts.copy()
     opens = np.searchsorted(successes, begin, side="right")

@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, difference, isin, unique
+from tracekit.base.arrays import Int64, combine_codes, concat, difference, isin, unique
 from tracekit.base.words import count, listed, short_id
 from tracekit.checks.leaders.elections import REQUESTS, RESPONSES
 from tracekit.checks.leaders.ending import Ending, endings_of
@@ -81,9 +81,9 @@ class _Elections:
             attempts = ending.attempts
             began = ending.availability.outages.at[-1]
             is_dated = self.view.named(UNREACHABLE)[began]
-            opened = np.append(opened, began if is_dated else attempts.at[0])
-            closed = np.append(closed, OPEN)
-            owners = np.append(owners, attempts.at[isin(attempts.server, ending.waiting)][-1])
+            opened = concat(opened, began if is_dated else attempts.at[0])
+            closed = concat(closed, OPEN)
+            owners = concat(owners, attempts.at[isin(attempts.server, ending.waiting)][-1])
             is_election = bool(len(self._candidacies))
         return Work(
             kind=ELECTION if is_election else OUTAGE,
@@ -216,7 +216,7 @@ class _Elections:
         requests = np.flatnonzero(is_recent & view.named(*REQUESTS) & view.kind(Kind.SEND))
         peers = difference(view.peer[requests], view.peer[is_recent & is_response])
         in_vain = self.order.sort(self.rows[requests[isin(view.peer[requests], peers)]])
-        return sorted(view.names[code] for code in peers), int(np.append(in_vain, NO_EVENT)[0])
+        return sorted(view.names[code] for code in peers), int(concat(in_vain, NO_EVENT)[0])
 
     def find_short_reigns(self) -> Int64:
         """A leader that is killed or cut off cannot step down before its successor is elected."""

@@ -6,7 +6,7 @@ from typing import Literal
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.roles import Roles
 from tracekit.checks.rules.facts import Facts
@@ -99,7 +99,7 @@ def next_stop(goes_on: Bool, at: Int64) -> Int64:
 
     That may be past its process's last event.
     """
-    stops = np.append(np.flatnonzero(~goes_on), len(goes_on))
+    stops = concat(np.flatnonzero(~goes_on), len(goes_on))
     following: Int64 = stops[np.searchsorted(stops, at, side="right")]
     return following
 
@@ -182,13 +182,13 @@ def first_from(
     owners, times: those of the events. side: ``right`` leaves out the events at that very time.
     """
     # Events and queries share one code that sorts by owner and then by time.
-    codes = combine_codes(np.append(owners, owner), np.append(times, since))
+    codes = combine_codes(concat(owners, owner), concat(times, since))
     event_codes = codes[: len(owners)]
     query_codes = codes[len(owners) :]
     order = order_by(event_codes)
     position = np.searchsorted(event_codes[order], query_codes, side)
 
     # The appended -1 answers queries that sort after every event.
-    first = np.append(order, -1)[position]
-    is_own = np.append(owners, -1)[first] == owner
+    first = concat(order, -1)[position]
+    is_own = concat(owners, -1)[first] == owner
     return np.where(is_own, first, -1)

@@ -10,7 +10,7 @@ from dataclasses import KW_ONLY, field
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.hearsay import known_leaders
 from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE, Leaders, ServerStates
@@ -191,7 +191,7 @@ def _pbft(view: Timeline) -> Roles:
         np.lexsort((view.execution.happens_before.lamport(view.rows[proposed]), number[proposed]))
     ]
     numbers, earliest = np.unique(number[first], return_index=True)
-    primary = np.append(view.process[first[earliest]], -1)[np.searchsorted(numbers, number)]
+    primary = concat(view.process[first[earliest]], -1)[np.searchsorted(numbers, number)]
     proposes &= (view.process == primary) & (number == current)
     stands = asks & rises & view.honest[view.process]
     leads = _between(view, proposes, rises)

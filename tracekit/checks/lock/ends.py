@@ -6,7 +6,7 @@ from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.immutable import immutable
 from tracekit.checks.lock.events import END, EXTEND, Events, Locks
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
@@ -157,7 +157,7 @@ def _around(locks: Locks, timed: Int64, own: Int64, at: Int64, end: Int64) -> tu
         first = np.searchsorted(np.maximum.accumulate(own[positions]), end[own_cases])
         first = np.maximum(first, np.searchsorted(positions, at[own_cases]) + 1)
         since[own_cases] = positions[first - 1]
-        until[own_cases] = np.append(positions, -1)[first]
+        until[own_cases] = concat(positions, -1)[first]
     return since, until
 
 

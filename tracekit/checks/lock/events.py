@@ -8,7 +8,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
@@ -131,7 +131,7 @@ class Locks(Timeline):
         if self.trace.names.isdisjoint(server.EVENTS):
             return at
         others = np.flatnonzero(~self.named(*server.EVENTS))
-        return np.append(others, -1)[np.searchsorted(others, at, side="right") - 1]
+        return concat(others, -1)[np.searchsorted(others, at, side="right") - 1]
 
     def is_first(self, at: Int64) -> Bool:
         """Whether each event is the first of its process, apart from marks."""
@@ -180,7 +180,7 @@ class Locks(Timeline):
     def calls(self) -> Calls:
         """The acquire and release operations. One that gets a second response appears twice."""
         operations = self.execution.operations
-        position_or_none = np.append(self.positions, -1)
+        position_or_none = concat(self.positions, -1)
         asked = position_or_none[operations.invoke]
         answered = position_or_none[operations.completion]
         gets = self._called(ACQUIRE)
@@ -189,8 +189,8 @@ class Locks(Timeline):
         # A second response is a call without an invocation.
         successes = np.flatnonzero((gets | gives) & self.kind(Kind.OK))
         second_responses = difference(successes, answered)
-        asked = np.append(asked, np.full(len(second_responses), -1))
-        answered = np.append(answered, second_responses)
+        asked = concat(asked, np.full(len(second_responses), -1))
+        answered = concat(answered, second_responses)
 
         # Either end of a call may name its lock and its function.
         at = np.where(answered >= 0, answered, asked)

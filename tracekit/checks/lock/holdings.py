@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, difference, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.lock.ends import Ends, leases
@@ -352,7 +352,7 @@ def _assign_holdings(events: Events, mode: Int64) -> Events:
 
     # How many grants are open after each event. An end without a grant does not count.
     total = np.cumsum(np.where(grants, 1, np.where(ends, -1, 0)))
-    total -= np.append(0, total)[alike.bounds[:-1]][group_of]
+    total -= concat(0, total)[alike.bounds[:-1]][group_of]
     lowest = np.minimum.accumulate(total - group_of * (2 * n + 1)) + group_of * (2 * n + 1)
     depth = total - np.minimum(lowest, 0)
     before = np.where(isin(np.arange(n), alike.bounds), 0, np.roll(depth, 1))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
@@ -126,11 +126,11 @@ def overlaps(holdings: Holdings) -> Overlaps:
     in_order = holdings.time.before(periods.at[:-1], periods.at[1:])
     unordered = 1 + np.flatnonzero(~(in_order & holdings.start_known[1:] & periods.sure[1:]))
     unordered_so_far = np.searchsorted(unordered, np.arange(total), side="right")
-    next_unordered = np.append(unordered, total)[unordered_so_far]
+    next_unordered = concat(unordered, total)[unordered_so_far]
 
     end_of_lock = np.searchsorted(periods.lock, periods.lock, side="right")
     is_reader = (holdings.mode == SHARED) & periods.sure
-    writers = np.append(np.flatnonzero(~is_reader), total)
+    writers = concat(np.flatnonzero(~is_reader), total)
 
     # Each round compares every holding that is still open with one later holding of its lock.
     first = np.arange(total)
@@ -259,7 +259,7 @@ def _last_events(holdings: Holdings, which: Int64) -> Int64:
     """The last event of the process that records each holding, before that process starts again."""
     locks = holdings.locks
     at = holdings.all.at[which]
-    starts = np.append(np.flatnonzero(locks.first | locks.kind(Kind.RESTART)), len(locks.rows))
+    starts = concat(np.flatnonzero(locks.first | locks.kind(Kind.RESTART)), len(locks.rows))
     last = starts[np.searchsorted(starts, at, side="right")] - 1
     return locks.skip_marks(last)
 
@@ -439,7 +439,7 @@ def _downgraded(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bo
     shared = holdings.mode == SHARED
     whose = holdings.by_holder[0]
     h = len(holdings)
-    readers = np.append(np.sort((whose + np.arange(h))[shared]), (h + 1) ** 2)
+    readers = concat(np.sort((whose + np.arange(h))[shared]), (h + 1) ** 2)
     following = readers[np.searchsorted(readers, whose[which] + which)] - whose[which]
     may: Bool = shared[other] & (following < h) & ~holdings.ended_by_mode[which]
     may[may] = ~holdings.time.before(at[may], all.at[following[may]])

@@ -8,7 +8,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.words import count, listed
 from tracekit.checks.lock.events import DECIDED, END, EXCLUSIVE, GRANT, HELD, Events, Locks
 from tracekit.checks.rules.pieces import choose_owners, look_up
@@ -131,7 +131,7 @@ class _Requests:
     def as_work(self) -> Work:
         """Returns the requests that are owed a grant, and then those that got one."""
         owed = np.flatnonzero(self._are_owed()) if len(self.waits) else self.waits
-        requests = np.append(self.waits[owed], self.granted)
+        requests = concat(self.waits[owed], self.granted)
         grants = self.rows[self.following[self.granted]]
         owner = self.steps.process[requests]
         if not isin(self.steps.process[self.steps.what == GRANT], owner).any():
@@ -140,7 +140,7 @@ class _Requests:
             kind="lock",
             piece="a lock request",
             opened=self.rows[requests],
-            closed=np.append(np.full(len(owed), OPEN), grants),
+            closed=concat(np.full(len(owed), OPEN), grants),
             owner=owner,
             describe=lambda piece: self._describe(int(owed[piece])),
             queue=self.steps.lock[requests],

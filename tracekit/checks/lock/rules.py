@@ -10,7 +10,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, concat, isin
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.lock.events import EXCLUSIVE, EXTEND, Events, Locks, acquires, releases
@@ -102,7 +102,7 @@ def owner_release(locks: Locks) -> Finding:
     answers, victim = judge_releases(holdings, cases)
 
     # A token that is newer than the victim's may come from a grant that the recording has lost.
-    victim_token = np.append(holdings.all.token, -1)[victim]
+    victim_token = concat(holdings.all.token, -1)[victim]
     has_old_token = (cases.token >= 0) & (cases.token <= victim_token)
     names_other_holder = (cases.holder >= 0) & (cases.holder != cases.who)
     return every(

@@ -14,7 +14,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, answer
@@ -299,8 +299,8 @@ def _find_jumps(p: Partitions) -> Jumps:
     same_stream = np.diff(stream[by_offset]) == 0
     in_group = np.flatnonzero(same_stream & (np.diff(delivered.offset[by_offset]) > 1))
 
-    before = np.append(in_consumer, by_offset[in_group])
-    after = np.append(in_consumer + 1, by_offset[in_group + 1])
+    before = concat(in_consumer, by_offset[in_group])
+    after = concat(in_consumer + 1, by_offset[in_group + 1])
     by_one_consumer = np.arange(len(before)) < len(in_consumer)
     return Jumps(delivered.at[after], before, after, by_one_consumer)
 
@@ -331,7 +331,7 @@ def _overtaken(p: Partitions, backward: Int64) -> Bool:
     _, record, deliveries = np.unique(codes, return_inverse=True, return_counts=True)
     is_only_delivery = deliveries[record] == 1
 
-    continues = np.append(False, p.follows)
+    continues = concat(False, p.follows)
     first_row = np.maximum.accumulate(np.where(continues, 0, np.arange(len(delivered))))
     started_before_it = delivered.offset[first_row] < delivered.offset
     was_overtaken: Bool = is_only_delivery & started_before_it & (delivered.since < 0)

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 import numpy as np
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import concat, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.partition.rules import Partitions, Records
 from tracekit.checks.rules.rule import Finding, never, one, rule, together
@@ -50,7 +50,7 @@ def _gaps(p: Partitions) -> Finding:
     known = (p.appended + p.delivered).first("partition", "offset")
 
     # A delivery is due at the offset after the previous delivery, or at that of the last seek.
-    follows = np.append(False, p.follows)[: len(got)]
+    follows = concat(False, p.follows)[: len(got)]
     before = np.where(follows, np.roll(got.at, 1), got.since)
     start = p.numbers("partition.offset")[before] + follows
     judged = got.held & (start >= 0)

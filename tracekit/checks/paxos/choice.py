@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, concat, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.paxos.steps import Acceptors, PaxosSteps
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
@@ -64,7 +64,7 @@ def judge_proposals(
 
     # It is forbidden if every quorum has another value above all ballots that may carry this one.
     last_closed = np.maximum.accumulate(np.where(is_closed, all_ballots, -1))
-    closed_below = np.append(last_closed, -1)[next_lower]
+    closed_below = concat(last_closed, -1)[next_lower]
     vote, voted_in, voted_for = history.last_votes(closed_below, proposals)
     binding_from = np.maximum(known_since[closed_below], _before_with_same_value(proposals))
     objects = (voted_for >= 0) & (voted_for != value) & (voted_in >= binding_from[:, None])
@@ -97,9 +97,9 @@ class _VotingHistory:
         last_vote[:-1] = np.maximum.accumulate(last_vote[:-1], axis=0)
         self._last_vote = last_vote
         by_acceptor = votes.per("instance", "ballot", "process")
-        self._first_in_ballot = np.append(by_acceptor.bounds[by_acceptor.of], -1)
-        self._ballot = np.append(votes.ballot, -1)
-        self._value = np.append(votes.value, -1)
+        self._first_in_ballot = concat(by_acceptor.bounds[by_acceptor.of], -1)
+        self._ballot = concat(votes.ballot, -1)
+        self._value = concat(votes.value, -1)
 
     def last_votes(self, up_to: Int64, cases: PaxosSteps) -> tuple[Int64, Int64, Int64]:
         """Each acceptor's last vote in each case's instance, up to a row of `ballots`.
@@ -120,7 +120,7 @@ def _known_since(proposals: PaxosSteps, ballots: PaxosSteps) -> Int64:
     """For each ballot, the start of the unbroken run of ballots with known values up to it."""
     known = proposals.first("instance", "ballot")
     follows_gap = (np.diff(known.instance) != 0) | (np.diff(known.ballot) != 1)
-    starts_run = np.append(True, follows_gap)[: len(known)]
+    starts_run = concat(True, follows_gap)[: len(known)]
     run_start = np.maximum.accumulate(np.where(starts_run, np.arange(len(known)), 0))
 
     since = np.full(len(ballots) + 1, np.iinfo(np.int64).max)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin
 from tracekit.base.words import count, listed
 from tracekit.checks.rules.pieces import (
     are_followed,
@@ -96,7 +96,7 @@ def _find_elections(execution: Execution, ballots: Int64) -> Work:
 
     def describe(piece: int) -> Wait:
         last_lead = leads[trace.kind[leads] != Kind.RECEIVE][-1:]
-        stops = np.append(ballots, np.flatnonzero(trace.is_kind(Kind.CRASH, Kind.RESTART)))
+        stops = concat(ballots, np.flatnonzero(trace.is_kind(Kind.CRASH, Kind.RESTART)))
         leader = name_processes(trace, last_lead[~are_followed(execution, last_lead, stops)])
         return _describe(execution, "No proposer became leader", ballots[is_owed], *leader)
 

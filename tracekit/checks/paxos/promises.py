@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.paxos.steps import ALL, Paxos, PaxosSteps
 from tracekit.checks.rules.facts import NOT_KNOWN
@@ -43,7 +43,7 @@ def acceptor_steps(paxos: Paxos) -> AcceptorSteps:
     # Any other acceptance lies between a state and an earlier, different one.
     states = states.per("process", "instance").facts
     continues = np.diff(states.codes("process", "instance")) == 0
-    has_previous = np.append(False, continues)[: len(states)]
+    has_previous = concat(False, continues)[: len(states)]
     previous_at = np.where(has_previous, np.roll(states.at, 1), NOT_KNOWN)
     changed = ~has_previous | (states.ballot != np.roll(states.ballot, 1))
     changed &= ~isin(states.at, accepted.at)
@@ -70,7 +70,7 @@ def highest_promise(promises: PaxosSteps, steps: AcceptorSteps, until: Int64) ->
     # Each step becomes a query without a ballot, which sorts just after the promises at `until`.
     no_ballot = np.full(len(steps), NOT_KNOWN)
     merged = promises + PaxosSteps(steps.at, steps.process, steps.instance, no_ballot, steps.value)
-    when = np.append(2 * promises.at, 2 * until + 1)
+    when = concat(2 * promises.at, 2 * until + 1)
 
     def highest_at_queries(rows: PaxosSteps) -> Int64:
         order = order_by(rows.codes("process", "instance"), when)

@@ -8,7 +8,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, PaxosSteps
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, quorum, unless
 from tracekit.checks.rules.facts import NOT_KNOWN
@@ -171,4 +171,4 @@ def pair_up(cases: PaxosSteps, steps: PaxosSteps, *on: str) -> tuple[Int64, Int6
     case, step = cases.join(steps, *on)
     for_all = np.flatnonzero(steps.instance == ALL)
     more_cases, more_steps = cases.join(steps[for_all], "ballot")
-    return np.append(case, more_cases), np.append(step, for_all[more_steps])
+    return concat(case, more_cases), concat(step, for_all[more_steps])

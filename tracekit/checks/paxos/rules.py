@@ -10,7 +10,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, difference, isin
+from tracekit.base.arrays import Bool, concat, difference, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.paxos.choice import judge_proposals
 from tracekit.checks.paxos.promises import acceptor_steps, highest_promise
@@ -296,7 +296,7 @@ def quorums(paxos: Paxos) -> Finding:
     if acceptors.reason:
         return Finding(0, reasons=(acceptors.reason,))
 
-    answers = np.append(majority_promised(paxos, requests), majority_accepted(paxos, learned))
+    answers = concat(majority_promised(paxos, requests), majority_accepted(paxos, learned))
     cases = requests + learned
 
     def describe(case: int) -> Violation:

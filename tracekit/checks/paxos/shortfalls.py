@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.arrays import Int64, concat, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.paxos.quorums import pair_up
@@ -54,7 +54,7 @@ def doubt_quorums(paxos: Paxos, learned: PaxosSteps) -> Finding:
         did = f"learned {paxos.value_name(learned.value[row])}"
         reasons.append(_describe(paxos, learned[[row]], did, voters[row], "accepted"))
 
-    lacks_vote = (np.append(promisers[has_promise], voters) < paxos.acceptors.majority).any()
+    lacks_vote = (concat(promisers[has_promise], voters) < paxos.acceptors.majority).any()
     remark = SILENT_VOTE if lacks_vote and not reasons else ""
     return Finding(0, reasons=tuple(reasons), remark=remark)
 

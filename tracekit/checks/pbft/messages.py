@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -186,7 +186,7 @@ class Pbft(Timeline):
     @cached_property
     def all_views(self) -> Int64:
         """The views of the whole run, in order, even if this is only a part of it."""
-        views = unique(np.append(self.view, self.of_run.view))
+        views = unique(concat(self.view, self.of_run.view))
         return views[views >= 0]
 
     def _has_fields(self, name: str, at: Int64) -> Bool:
@@ -312,7 +312,7 @@ class Pbft(Timeline):
         loggers = unique(self.process[self.named(*VOTES, "pbft.view_change")])
         senders = self.signer[self.receipts(*VOTES, "pbft.view_change") & (self.signer >= 0)]
         if len(loggers) == 1:
-            senders = np.append(senders, loggers)
+            senders = concat(senders, loggers)
         return max(len(loggers), len(unique(senders)))
 
     def _voters(self) -> Bool:

@@ -11,7 +11,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.pbft import tallies
@@ -69,7 +69,7 @@ def resilience(p: Pbft) -> Finding:
 
 def _faulty_replicas(p: Pbft) -> dict[str, str]:
     """The name of each faulty replica, with its fault in words."""
-    is_last_event = np.append(p.first[1:], True)[: len(p.rows)]
+    is_last_event = concat(p.first[1:], True)[: len(p.rows)]
     of_replica = isin(p.process, p.process[p.named("pbft.init", "pbft.prepare", "pbft.commit")])
     crashed = p.process[is_last_event & p.kind(Kind.CRASH) & of_replica]
 

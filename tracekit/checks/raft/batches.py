@@ -19,7 +19,7 @@ from typing import TypeVar
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, order_by
 from tracekit.checks.raft.groups import GROUP, Group, groups_of
 from tracekit.checks.raft.lives import CLUSTER, MEMBERS
 from tracekit.checks.raft.state import MESSAGES
@@ -94,7 +94,7 @@ class Batch:
     def _select(self, chosen: Int64) -> Batch:
         begins = self.sections.bounds[chosen]
         ends = self.sections.bounds[chosen + 1]
-        sections = Sections(np.append(0, np.cumsum(ends - begins)), self.sections.work)
+        sections = Sections(concat(0, np.cumsum(ends - begins)), self.sections.work)
         return Batch(
             self.numbers[chosen],
             self.trace.select(expand_ranges(begins, ends)[1]),
@@ -151,7 +151,7 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
     trace = replace(execution.trace, kept=None)
     sizes = np.array([len(group.rows) for group in groups])
     rows = np.concatenate([group.rows for group in groups])
-    sections = Sections(np.append(0, np.cumsum(sizes)), len(rows))
+    sections = Sections(concat(0, np.cumsum(sizes)), len(rows))
 
     def having(events: Bool) -> Bool:
         return sections.having(events[rows])
@@ -179,7 +179,7 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
     )
     begin = 0
     for batch in batches:
-        bounds = np.append(0, np.cumsum(sizes[batch]))
+        bounds = concat(0, np.cumsum(sizes[batch]))
         end = begin + int(bounds[-1])
         yield Batch(
             batch,

@@ -11,7 +11,7 @@ from __future__ import annotations
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.arrow_functions import cast, dictionary_encode
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
@@ -43,7 +43,7 @@ def applied_commands(raft: ServerStates) -> Commands:
     command = np.full(len(index), -1, raft.narrow)
     if stored is not None and applied is not None and applied.texts is not None:
         codes = _positions_in(stored.texts, applied.texts)
-        command = np.append(codes, -1)[raft.texts(command_field)]
+        command = concat(codes, -1)[raft.texts(command_field)]
     is_batch = raft.numbers("smr.batch_size") > 1
     at = np.flatnonzero((index >= 0) & (command >= 0) & ~is_batch)
     return Commands(at, raft.process[at], index[at], command[at])

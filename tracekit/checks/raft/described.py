@@ -20,6 +20,7 @@ from tracekit.base.arrays import (
     Bool,
     Int64,
     combine_codes,
+    concat,
     factorize,
     inverse_permutation,
     isin,
@@ -170,7 +171,7 @@ class DescribedLogs:
             return last_led
         leaders = leaders[order_by(self.clock[leaders.at])]
         elected = np.searchsorted(self.clock[leaders.at], self.clock[at], side="right")
-        highest = np.append(np.int64(0), np.maximum.accumulate(leaders.term))
+        highest = concat(np.int64(0), np.maximum.accumulate(leaders.term))
         latest: Int64 = np.minimum(limit, highest[elected])
         return latest
 
@@ -223,7 +224,7 @@ class DescribedLogs:
     def last_committed(self, term: Int64) -> Int64:
         """The index of the last `committed` entry of each term, or 0. No server may remove it."""
         entries = self.committed.entry
-        terms, codes = factorize(np.append(term, self.logs.term_of(entries)))
+        terms, codes = factorize(concat(term, self.logs.term_of(entries)))
         last = np.zeros(len(terms), np.int64)
         np.maximum.at(last, codes[len(term) :], self.logs.index_of(entries))
         return last[codes[: len(term)]]
@@ -267,7 +268,7 @@ class DescribedLogs:
         If so, the writer's previous entry was not overwritten unseen.
         """
         logs = self.logs
-        writes = np.append(at, self._writes.at[~self._is_by_creator])
+        writes = concat(at, self._writes.at[~self._is_by_creator])
         index = logs.last_index[writes]
         previous_term = np.where(index > 1, logs.term_of(logs.entries(writes, index - 1)), 0)
         codes = combine_codes(index, logs.last_term[writes], previous_term)

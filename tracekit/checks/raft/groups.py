@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.clusters import Cluster, Sign, find_clusters
@@ -181,7 +181,7 @@ def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
             concerned = isin(trace.process[shared], trace.process[own]) | (
                 trace.kind[shared] == Kind.FAULT
             )
-            yield name, np.sort(np.append(own, shared[concerned]))
+            yield name, np.sort(concat(own, shared[concerned]))
         else:
             yield name, own
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import isin
+from tracekit.base.arrays import concat, isin
 from tracekit.checks.raft.state import CANDIDATE, FOLLOWER, PRE_CANDIDATE, Leaders, ServerStates
 
 
@@ -54,7 +54,7 @@ def _resolve_aliases(raft: ServerStates, named: Leaders) -> Leaders:
     means itself, and names that differ only in a number or a last letter are of one kind.
     """
     # Pair each name that no process has with a leader of that term whom nobody else names.
-    mentioned = np.append(named.process, raft.vote[raft.vote != raft.process])
+    mentioned = concat(named.process, raft.vote[raft.vote != raft.process])
     unmentioned = raft.leaders[~isin(raft.leaders.process, mentioned)].first("group", "term")
     strangers = named[named.process >= len(raft.trace.processes)].first("group", "term")
     stranger, leader = strangers.join(unmentioned, "group", "term")

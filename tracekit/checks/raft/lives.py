@@ -15,7 +15,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.state import MESSAGES, ROLE_EVENTS
 from tracekit.english.absence import find_nobodies
@@ -313,8 +313,8 @@ def _find_cuts(term: Int64, starts: Bool, cluster: Int64) -> list[int]:
     """
     cuts = [0]
     renames = _changes(cluster)
-    terms_before = np.append(0, np.cumsum(term > 0))
-    ids_before = np.append(0, np.cumsum(cluster >= 0))
+    terms_before = concat(0, np.cumsum(term > 0))
+    ids_before = concat(0, np.cumsum(cluster >= 0))
     for at in np.flatnonzero(starts | renames).tolist():
         loses_state = starts[at] and terms_before[at] > terms_before[cuts[-1]]
         leaves_cluster = renames[at] and ids_before[at] > ids_before[cuts[-1]]

@@ -8,7 +8,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, isin, unique
+from tracekit.base.arrays import Int64, combine_codes, concat, isin, unique
 from tracekit.base.words import listed
 from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE
 from tracekit.checks.raft.unsettled import Cluster, unsettled_clusters
@@ -72,7 +72,7 @@ class _Steps:
         """For each index, the row at which a process, or any, first gets that far; else `OPEN`."""
         own = slice(None) if process is None else self.process == process
         highest = np.maximum.accumulate(self.index[own])
-        return np.append(self.rows[own], OPEN)[np.searchsorted(highest, goals)]
+        return concat(self.rows[own], OPEN)[np.searchsorted(highest, goals)]
 
 
 class _GroupPositions:
@@ -125,14 +125,14 @@ class _GroupPositions:
         """Whether a server records an index while it is the latest leader."""
         elected = self.cluster.sort(self.raft.leaders.at)
         reign = np.searchsorted(self.cluster.rank(elected), self.cluster.rank(steps.at)) - 1
-        leader = np.append(self.raft.process[elected], -1)[reign]
+        leader = concat(self.raft.process[elected], -1)[reign]
         return bool((leader == steps.process).any())
 
     @cached_property
     def servers(self) -> Int64:
         """The last position of each server that still belongs to the group."""
         raft = self.raft
-        members = np.append(raft.members, self.applies.process)
+        members = concat(raft.members, self.applies.process)
         ends = self.cluster.ends
         if len(self.decided.at) and raft.trace.lists("raft.voters") is not None:
             furthest = self.decided.process[np.argmax(self.decided.index)]
@@ -264,12 +264,12 @@ class _GroupPositions:
         behind = self.servers[is_behind]
 
         # The wait begins with the next index that any server records, since some may be skipped.
-        recorded = unique(np.append(steps.index, self.committed + 1))
+        recorded = unique(concat(steps.index, self.committed + 1))
         following = recorded[np.searchsorted(recorded, reach[is_behind], "right")]
         following = np.where(following > self.committed, reach[is_behind] + 1, following)
-        opened = self.decided.first_reaching(np.append(following, steps.index))
-        closed = np.append(np.full(len(behind), OPEN), steps.rows)
-        owner = self.cluster.owners(np.append(behind, steps.at))
+        opened = self.decided.first_reaching(concat(following, steps.index))
+        closed = concat(np.full(len(behind), OPEN), steps.rows)
+        owner = self.cluster.owners(concat(behind, steps.at))
 
         def describe(piece: int) -> Wait:
             return self._describe_lag(steps, int(behind[piece]), behind)
@@ -295,7 +295,7 @@ class _GroupPositions:
 
         A committed entry may be a new leader's no-op, or a command whose application is not logged.
         """
-        recorded = unique(np.append(0, steps.index))
+        recorded = unique(concat(0, steps.index))
         furthest = int(recorded[-1])
         skipped = int(np.diff(recorded[1:]).max(initial=1)) - 1
         last_step = int(steps.rows[-1]) if len(steps.rows) else -1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.checks.raft.state import ServerStates
 from tracekit.trace.schema import Kind
 
@@ -15,7 +15,7 @@ MAX_STEP_NS = 5_000_000
 def find_step_ends(raft: ServerStates, at: Int64, is_append: Bool) -> Int64:
     """For each log change, the position of the last append that directly follows it, or its own."""
     continues = is_append[1:] & _are_one_step(raft, at[:-1], at[1:])
-    lasts = np.flatnonzero(np.append(~continues, True))
+    lasts = np.flatnonzero(concat(~continues, True))
     return at[lasts[np.searchsorted(lasts, np.arange(len(at)))]]
 
 

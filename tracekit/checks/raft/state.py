@@ -36,7 +36,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, union, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, union, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.packed import packed_property
 from tracekit.base.statements import Statement, Why
@@ -433,9 +433,7 @@ class ServerStates(Timeline):
         elsewhere = (
             [self.codes[self.sample.names[p]] for p in self.sample.members] if self.sample else []
         )
-        return union(
-            self.process[runs], np.append(peers[peers >= 0], np.array(elsewhere, np.int64))
-        )
+        return union(self.process[runs], concat(peers[peers >= 0], np.array(elsewhere, np.int64)))
 
     # Facts
 
@@ -502,7 +500,7 @@ class ServerStates(Timeline):
 
         # Find the process's nearest events on each side that apply an entry.
         applied = self.numbers("raft.apply_index")
-        applies = np.append(np.flatnonzero(applied >= 0), len(applied) - 1)
+        applies = concat(np.flatnonzero(applied >= 0), len(applied) - 1)
         position = np.searchsorted(applies[:-1], at)
         last = applies[position - 1]
         following = applies[position]

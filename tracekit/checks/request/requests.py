@@ -7,7 +7,7 @@ from functools import cached_property
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.execution import Execution
 from tracekit.order.spans import Family, SpanKind, combined, span_rows, text_codes
 from tracekit.trace.columns import Column, numbers_of
@@ -56,7 +56,7 @@ class Requests:
             among = numbers_of(pc.fill_null(pc.index_in(parents.texts, ids.texts), -2)).astype(
                 np.int64
             )
-            parent = np.append(among, -1)[parent]
+            parent = concat(among, -1)[parent]
 
         kinds = self.trace.get("span.kind")
         names = (

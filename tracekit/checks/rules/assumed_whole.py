@@ -18,7 +18,7 @@ from typing import Protocol
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
 from tracekit.checks.rules.gaps import Gaps, are_among, pair_codes
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution
@@ -179,7 +179,7 @@ class AssumedWhole:
         """
         timeline = self.timeline
         matched = np.flatnonzero(self.execution.messages.send_of[timeline.rows] >= 0)
-        receives = np.append(at, matched)
+        receives = concat(at, matched)
         channels, channel = factorize(
             pair_codes(timeline.peer[receives], timeline.process[receives])
         )
@@ -249,7 +249,7 @@ class AssumedWhole:
             responses & receives & (peer < 0)
         ):
             unrecorded &= isin(
-                processes, np.append(process[responses & sends], peer[responses & receives])
+                processes, concat(process[responses & sends], peer[responses & receives])
             )
         # A send that is not recorded, or that names no receiver, may have gone to anyone at any
         # time.

@@ -9,7 +9,7 @@ from typing import Any, Generic, Self, TypeVar, overload
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, order_by
 from tracekit.base.immutable import immutable
 
 NOT_KNOWN = -1
@@ -65,7 +65,7 @@ class Facts:
         Each group keeps the order of its facts. O(n log n).
         """
         order, begins = self._sort_order(*names)
-        return Groups(self[order], np.append(begins, len(order)))
+        return Groups(self[order], concat(begins, len(order)))
 
     def first(self, *names: str) -> Self:
         """The first fact of each group, sorted by these columns. O(n log n)."""
@@ -76,7 +76,7 @@ class Facts:
         """The order that sorts by these columns, and where each group begins in it."""
         codes = self.codes(*names)
         order = order_by(codes)
-        return order, np.flatnonzero(np.append(True, np.diff(codes[order]) != 0)[: len(order)])
+        return order, np.flatnonzero(concat(True, np.diff(codes[order]) != 0)[: len(order)])
 
     def codes(self, *names: str) -> Int64:
         """One code per fact, equal where the facts agree in these columns.
@@ -162,7 +162,7 @@ class Groups(Sequence[FactsT], Generic[FactsT]):
     def where(self, chosen: Bool) -> Groups[FactsT]:
         """Selects groups by a mask."""
         facts = self.facts[chosen[self.of]]
-        return Groups(facts, np.append(0, np.cumsum(np.diff(self.bounds)[chosen])))
+        return Groups(facts, concat(0, np.cumsum(np.diff(self.bounds)[chosen])))
 
 
 def first_difference(facts: FactsT, *names: str) -> tuple[str, FactsT]:

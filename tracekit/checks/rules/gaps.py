@@ -38,7 +38,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.sections import sections_of
@@ -363,9 +363,7 @@ class Gaps:
         # Find the first and the last matched receive on each channel.
         position = self.execution.program_order.index
         channel_code = pair_codes(sender, trace.process.astype(np.int64))
-        channels, numbers = np.unique(
-            channel_code[np.append(orphans, matched)], return_inverse=True
-        )
+        channels, numbers = np.unique(channel_code[concat(orphans, matched)], return_inverse=True)
         orphan_channel, matched_channel = np.split(numbers, [len(orphans)])
         first_matched = np.full(len(channels), len(trace))
         last_matched = np.full(len(channels), -1)

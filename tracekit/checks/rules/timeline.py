@@ -41,7 +41,7 @@ from typing import Any, Self
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, factorize, inverse_permutation, isin, order_by
 from tracekit.base.arrow_functions import call_function
 from tracekit.base.packed import Expanding, Packed, in_runs
 from tracekit.base.statements import Statement, Why
@@ -393,14 +393,14 @@ class Timeline:
             highest_rank = np.maximum.accumulate(lift + rank) - lift
             return distinct[highest_rank].astype(values.dtype, copy=False)
         maxima = np.empty_like(values)
-        for start, end in pairwise(np.append(np.flatnonzero(self.first), len(maxima)).tolist()):
+        for start, end in pairwise(concat(np.flatnonzero(self.first), len(maxima)).tolist()):
             maxima[start:end] = np.maximum.accumulate(values[start:end])
         return maxima
 
     def next_event(self, events: Bool, at: Int64) -> Int64:
         """The first of `events` in the same process from each position on; -1 if there is none."""
         positions = np.flatnonzero(events)
-        following = np.append(positions, -1)[np.searchsorted(positions, at)]
+        following = concat(positions, -1)[np.searchsorted(positions, at)]
         return np.where(self.process[following] == self.process[at], following, -1)
 
     def since(self, values: Int64, at: int) -> int:

@@ -7,7 +7,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both
 from tracekit.checks.rules.facts import first_difference
@@ -75,7 +75,7 @@ def _group_by_span(machines: Machines) -> tuple[ReplicaSteps, Bool]:
     overlaps = count_overlaps(spans, spans.first("machine", "low", "high"))
 
     # Nothing says where the first batch after a restart begins.
-    has_applied = np.append(False, np.diff(applied.replica) == 0)
+    has_applied = concat(False, np.diff(applied.replica) == 0)
     resumes = has_applied & ((spans.before < 0) | (spans.before >= spans.high))
     is_clear = is_named & ~(resumes & spans.is_open & (first < spans.high))
     slot = combine_codes(applied.slot, first, spans.high, np.where(is_clear, 0, applied.at + 1))

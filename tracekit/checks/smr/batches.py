@@ -16,7 +16,7 @@ from dataclasses import KW_ONLY
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.smr.machines import Machines
@@ -148,7 +148,7 @@ def _count_items(trace: Trace) -> Iterator[Int64]:
     words = numbers_of(pc.count_substring_regex(items, r"\S+"))
     by_blanks = np.where(matching(commands.texts, r"^\["), np.maximum(words, 1), 1)
     for lengths in (by_commas, by_blanks):
-        yield np.append(lengths, 1)[np.where(commands.filled, commands.array, -1)]
+        yield concat(lengths, 1)[np.where(commands.filled, commands.array, -1)]
 
 
 def is_mostly(flags: Bool) -> bool:

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -121,7 +121,7 @@ class Machines(Timeline):
         relevant &= self.numbers("smr.batch_size") != 0
         relevant |= stops & isin(self.process, self.process[relevant])
         at = np.flatnonzero(relevant & ~self.kind(Kind.FAULT) & self.honest[self.process])
-        again = np.append(
+        again = concat(
             self._restart[at[1:]] & (self.process[at[1:]] == self.process[at[:-1]]), False
         )
         # A crash whose restart is recorded adds nothing.
@@ -147,7 +147,7 @@ class Machines(Timeline):
         It is -1 at the first step, and after a restart that does not state it.
         """
         steps = self.steps
-        same = np.append(False, steps.replica[1:] == steps.replica[:-1])[: len(steps)]
+        same = concat(False, steps.replica[1:] == steps.replica[:-1])[: len(steps)]
         return np.where(same & ~steps.restart, np.roll(steps.index, 1), -1)
 
     @property

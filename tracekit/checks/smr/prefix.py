@@ -7,7 +7,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.base.arrays import Bool, Int64, concat, factorize
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.rule import Finding, every, never, together
@@ -140,7 +140,7 @@ def _judge_starts(machines: Machines, spans: Spans) -> Finding:
 
 def _find_highest_before(index: Int64, replica: Int64) -> Int64:
     """Returns the highest index of each step's replica before that step, or -1."""
-    is_first = np.append(True, np.diff(replica) != 0)
+    is_first = concat(True, np.diff(replica) != 0)
     distinct, rank = factorize(np.where(is_first, -1, np.roll(index, 1)))
     floor = np.cumsum(is_first) * len(distinct)
     highest: Int64 = distinct[np.maximum.accumulate(floor + rank) - floor]
@@ -158,7 +158,7 @@ def _skips_commands(machines: Machines, cases: Spans) -> Bool:
 
 def _starts_over(cases: Spans, replica: Int64) -> Bool:
     """Returns which steps go back to the first command, and then go on with the second."""
-    goes_on = np.append((cases.low[1:] == cases.high[:-1] + 1) & (np.diff(replica) == 0), False)
+    goes_on = concat((cases.low[1:] == cases.high[:-1] + 1) & (np.diff(replica) == 0), False)
     goes_on |= cases.high > cases.low
     starts_over: Bool = (cases.low <= 1) & (cases.low < cases.before) & goes_on
     return starts_over

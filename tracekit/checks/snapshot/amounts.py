@@ -14,7 +14,7 @@ from functools import cached_property
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.arrays import Bool, Int64, concat, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.rules.answers import Answers, answer, unless
@@ -111,7 +111,7 @@ class Amounts:
         note_of = np.repeat(at, s.sizes(at))
         value[at] = 0
         stated[at] = True
-        np.add.at(value, note_of, np.append(self.carried[self.is_carried], 0)[message])
+        np.add.at(value, note_of, concat(self.carried[self.is_carried], 0)[message])
         stated[note_of[message < 0]] = False
         return value[self.source], stated[self.source]
 
@@ -204,7 +204,7 @@ class Amounts:
         """Shape (2, k): the pairs of a process and a balance that differ by more than noise."""
         pairs = np.unique(np.stack([process, balance]), axis=1)
         is_new = (np.diff(pairs[0]) > 0) | (np.diff(pairs[1]) > self.scale.noise)
-        return pairs[:, np.append(True, is_new)]
+        return pairs[:, concat(True, is_new)]
 
     @cached_property
     def _change(self) -> Int64:

@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin, order_by, union, unique
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin, order_by, union, unique
 from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.chandy_lamport import judge_markers
@@ -42,8 +42,8 @@ class Catalog:
         self.r = r = execution.derive(Recorded)
         self.s = r.s
         others = difference(union(r.ambiguous, r.s.marked), r.id)
-        self.id: Int64 = np.append(r.id, others)
-        self.row: Int64 = np.append(np.arange(len(r.id)), np.full(len(others), -1))
+        self.id: Int64 = concat(r.id, others)
+        self.row: Int64 = concat(np.arange(len(r.id)), np.full(len(others), -1))
         is_numbered = not (r.s.texts("snapshot.id") >= 0).any()
         if is_numbered and not r.is_reused.any():
             order = order_by(self.id)
@@ -85,7 +85,7 @@ class Catalog:
 
     def spread(self, by_row: Bool) -> Bool:
         """Turns a flag for each row of `Recorded` into one for each snapshot."""
-        return np.append(by_row, False)[self.row]
+        return concat(by_row, False)[self.row]
 
 
 class Verdicts:

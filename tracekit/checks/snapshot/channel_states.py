@@ -36,7 +36,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO
 from tracekit.checks.rules.rule import Finding
@@ -111,7 +111,7 @@ def compare_channel_states(
     actual_names = s.names_of(s.computation[message])
     listed_channel = np.repeat(np.arange(len(c)), s.sizes(c.channel_recorded))
     listed_names = s.listed_names(c.channel_recorded)
-    channel = np.append(actual_channel, listed_channel)
+    channel = concat(actual_channel, listed_channel)
     names = pa.concat_arrays([actual_names, listed_names])
     name_code = pc.fill_null(names.dictionary_encode().indices, -1).to_numpy().astype(np.int64)
     is_actual = np.arange(len(names)) < len(actual_names)
@@ -133,7 +133,7 @@ def compare_channel_states(
 
     # A mismatch may be only one of naming: an omitted message has no name, or the state lists a
     # name that no recorded message has.
-    is_nameless = np.append(~s.has_name(s.computation[message]), np.full(len(listed_names), False))
+    is_nameless = concat(~s.has_name(s.computation[message]), np.full(len(listed_names), False))
     has_unknown_name = is_phantom.copy()
     has_unknown_name[is_phantom] = ~s.is_known_name(names.filter(pa.array(is_phantom)))
     may_use_other_names = channels_with(is_omitted & is_nameless)

@@ -31,7 +31,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.rule import Finding, never
 from tracekit.checks.snapshot.global_state import forbid_crossings
@@ -88,7 +88,7 @@ def are_logged_last(s: Snapshots, states: Int64) -> bool:
     """
     first_state = np.full(len(s.names), UNRECORDED)
     np.minimum.at(first_state, s.process[states], states)
-    steps = np.append(s.computation.at, s.computation.end)
+    steps = concat(s.computation.at, s.computation.end)
     return bool((steps < first_state[s.process[steps]]).all())
 
 
@@ -96,7 +96,7 @@ def _is_like_a_marker(s: Snapshots) -> Bool:
     """Shape (n,): the events whose names suggest that they belong to the algorithm."""
     names = s.trace.get("name")
     assert names is not None and names.texts is not None
-    is_suggestive = np.append(matching(names.texts, LIKE_A_MARKER), False)
+    is_suggestive = concat(matching(names.texts, LIKE_A_MARKER), False)
     return is_suggestive[s.texts("name")]
 
 
@@ -111,7 +111,7 @@ def possible_triggers(s: Snapshots) -> Bool:
     if says.any() or "snapshot.color" in s.trace:
         states = s.notes["sender_recorded"]
         silent = states.at[~s.shows(says)[states.sender]]
-        last = np.append(receipts, -1)[np.searchsorted(receipts, silent) - 1]
+        last = concat(receipts, -1)[np.searchsorted(receipts, silent) - 1]
         may_trigger[last[last >= s.begin[silent]]] = True
     return may_trigger
 
@@ -274,5 +274,5 @@ def _last_receipt(s: Snapshots, states: Int64) -> Int64:
     receipts = np.flatnonzero(
         s.kind(Kind.RECEIVE) & s.present("vclock") & ~s.own & ~possible_triggers(s)
     )
-    last = np.append(receipts, -1)[np.searchsorted(receipts, s.end_of_state(states)) - 1]
+    last = concat(receipts, -1)[np.searchsorted(receipts, s.end_of_state(states)) - 1]
     return np.where(last >= s.begin[states], last, UNRECORDED)

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.rules.answers import MAYBE, YES, unless
@@ -300,7 +300,7 @@ def certificate(s: Snapshots, whole: Channels) -> list[dict[str, Any]]:
     left = MAX_CERTIFICATE_EVENTS
     for snapshot in unique(whole.snapshot):
         c = whole[whole.snapshot == snapshot]
-        states = unique(np.append(c.sender_recorded, c.receiver_recorded))
+        states = unique(concat(c.sender_recorded, c.receiver_recorded))
         ends = s.end_of_state(states)
         before, after = _linearize(s, states, ends, s.last_step(c))
         left -= len(before) + len(after)
@@ -324,7 +324,7 @@ def _linearize(s: Snapshots, states: Int64, ends: Int64, channels: Int64) -> tup
     process = s.process[states]
     first = states[[np.argmin(order.lamport(s.rows[states]))]]
     begun, ended = (
-        Cut.past(order, s.rows[at]).counts[process] for at in (first, np.append(states, channels))
+        Cut.past(order, s.rows[at]).counts[process] for at in (first, concat(states, channels))
     )
     number, at = expand_ranges(np.minimum(begin + begun, ends), begin + ended)
     own = s.own[at] | (s.trace.kind[s.rows[at]] == Kind.FAULT)

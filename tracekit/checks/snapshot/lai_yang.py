@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
@@ -50,7 +50,7 @@ def lai_yang(s: Snapshots) -> Finding:
 
 def judge_colors(s: Snapshots) -> Finding:
     """Applies all rules to the snapshots that are taken without markers."""
-    snapshots = np.append(s.notes["sender_recorded"].snapshot, s.notes["channel_recorded"].snapshot)
+    snapshots = concat(s.notes["sender_recorded"].snapshot, s.notes["channel_recorded"].snapshot)
     if (s.texts("snapshot.id") >= 0).any() or (snapshots < 1).any():
         why = Statement(
             Why.FIELD_MISSING,
@@ -75,7 +75,7 @@ def _skipped_steps(s: Snapshots, c: Channels) -> Iterator[Finding]:
     receipts = np.flatnonzero(messages.send_of[s.rows] >= 0)
     last = receipts[~progress.goes_on(receipts)]
     was_slow = progress.finishes_another(s.positions[messages.send_of[s.rows[last]]])
-    waiting = np.append(s.peer[s.positions[messages.undelivered]], s.process[last[was_slow]])
+    waiting = concat(s.peer[s.positions[messages.undelivered]], s.process[last[was_slow]])
     yield from doubt_skipped(s, c, "channel_recorded", is_overtaken & ~isin(c.receiver, waiting))
 
 
@@ -205,7 +205,7 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     yield from compare_channel_states(
         s,
         c,
-        (np.append(late[0], lost[0]), np.append(late[1], lost[1])),
+        (concat(late[0], lost[0]), concat(late[1], lost[1])),
         "The channel's state consists of the messages that {p} sent before recording its state "
         "and {q} had not received before recording its own.",
     )

@@ -15,7 +15,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.checks.snapshot.catalog import RESULTS, Catalog
 from tracekit.checks.snapshot.cuts import are_logged_last, possible_triggers
@@ -180,7 +180,7 @@ class Ledgers:
         early = s.traffic.early(c, cut[c.sender], cut[c.receiver])[1]
         if not self.has_algorithm:
             early = early[~self._may_trigger[s.computation.received[early]]]
-        return np.append(late, unreceived), early
+        return concat(late, unreceived), early
 
     def _keep_channel(self, numbers: Int64, sender: int, receiver: int) -> Int64:
         messages = self.s.computation

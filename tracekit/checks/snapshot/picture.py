@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.checks.snapshot.ledger import Ledgers
 from tracekit.checks.snapshot.reading import MAX_PICTURED_MARKERS, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED
@@ -51,7 +51,7 @@ def _find_crossing_markers(s: Snapshots, cut: Int64) -> Int64:
     receiver_cut = cut[s.process[received]]
     crosses = (sent < sender_cut) != (received < receiver_cut)
     crosses &= np.maximum(sender_cut, receiver_cut) < UNRECORDED
-    return np.append(sent[crosses], lost[lost < cut[s.process[lost]]])
+    return concat(sent[crosses], lost[lost < cut[s.process[lost]]])
 
 
 def _list_markers(execution: Execution) -> tuple[Int64, Int64, Int64]:

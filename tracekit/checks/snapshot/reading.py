@@ -10,7 +10,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, isin, union, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, union, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.facts import expand_ranges
@@ -246,7 +246,7 @@ class Snapshots(Timeline):
         That is the recording itself, or the receipt that triggered it.
         """
         states = self.notes["sender_recorded"].at
-        return np.append(np.where(self._trigger >= 0, self._trigger, states), UNRECORDED)[
+        return concat(np.where(self._trigger >= 0, self._trigger, states), UNRECORDED)[
             np.searchsorted(states, recorded)
         ]
 
@@ -254,11 +254,11 @@ class Snapshots(Timeline):
     def _trigger(self) -> Int64:
         """For each recorded state, the receipt of the red message that triggered it, or -1."""
         states = self.notes["sender_recorded"]
-        received = np.append(self.computation.received, UNRECORDED)
-        receipts = np.append(np.flatnonzero(self.kind(Kind.RECEIVE)), -1)
+        received = concat(self.computation.received, UNRECORDED)
+        receipts = concat(np.flatnonzero(self.kind(Kind.RECEIVE)), -1)
         last = receipts[np.searchsorted(receipts[:-1], states.at) - 1]
         message = np.searchsorted(received[:-1], last)
-        color = np.append(self.colors, -1)[message]
+        color = concat(self.colors, -1)[message]
         red = (
             (received[message] == last)
             & (last >= self.begin[states.at])
@@ -350,13 +350,13 @@ class Snapshots(Timeline):
         again = isin(self.rows[receipts], matched.repeated)
         unreceived[sent] = False
         others = np.flatnonzero(unreceived)
-        at = np.append(sent, others)
-        end = np.append(receipts, others)
+        at = concat(sent, others)
+        end = concat(receipts, others)
         every = Messages(
             at,
-            np.append(receipts, np.full(len(others), UNRECORDED)),
-            np.append(self.peer[receipts], self.process[others]),
-            np.append(self.process[receipts], self.peer[others]),
+            concat(receipts, np.full(len(others), UNRECORDED)),
+            concat(self.peer[receipts], self.process[others]),
+            concat(self.process[receipts], self.peer[others]),
         )
 
         # A message belongs to the computation if it is no control message or duplicate, and goes from
@@ -365,7 +365,7 @@ class Snapshots(Timeline):
         marker = is_marker[at] | is_marker[end]
         own = self.own[at] | self.own[end]
         own[: len(again)] |= again
-        member = np.append(self.members, True)
+        member = concat(self.members, True)
         between_members = member[every.sender] & member[every.receiver]
         computed = ~own & between_members & (every.sender != every.receiver)
         return every[marker], every[computed]
@@ -400,8 +400,8 @@ class Snapshots(Timeline):
         steps = np.zeros(len(self.rows) + 1, np.bool_)
         end = len(self.rows)
         steps[self.computation.at] = steps[np.minimum(self.computation.received, end)] = True
-        positions = np.append(np.flatnonzero(steps[:end]), end)
-        process = np.append(self.process, -1)
+        positions = concat(np.flatnonzero(steps[:end]), end)
+        process = concat(self.process, -1)
         following = positions[np.searchsorted(positions, np.minimum(at, end))]
         return np.where(
             (following < end) & (process[following] == process[np.minimum(at, end)]),
@@ -478,7 +478,7 @@ class Snapshots(Timeline):
     def ended(self) -> bool:
         """Whether the run ended quiescent with no message in flight, so no more would come."""
         under_way = self.positions[self.execution.messages.undelivered]
-        member = np.append(self.members, True)
+        member = concat(self.members, True)
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
         return bool(self.trace.run.quiescent) and self.gaps.marked_complete and not moves
 
@@ -564,8 +564,8 @@ class Snapshots(Timeline):
         sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
         receiver_has_strays = isin(sent.receiver[number], sent.receiver[sent.stray])
         evident = isin(sort[number], sort[received]) & ~receiver_has_strays
-        evident |= np.append(self.among(self.gaps.declared_all), False)[sent.receiver[number]]
-        whole = np.append(self.assumed_whole.processes & self.started, False)
+        evident |= concat(self.among(self.gaps.declared_all), False)[sent.receiver[number]]
+        whole = concat(self.assumed_whole.processes & self.started, False)
         lost: Int64 = number[evident & whole[sent.receiver[number]]]
         return lost
 

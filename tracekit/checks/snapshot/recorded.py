@@ -6,7 +6,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, INIT, RECORD, Snapshots
@@ -101,10 +101,10 @@ class Recorded:
         else:
             sender, receiver = self.s.channel_ends
             # A process may have a channel to itself.
-            sender = np.append(sender, self.channel_states.sender)
-            receiver = np.append(receiver, self.channel_states.receiver)
+            sender = concat(sender, self.channel_states.sender)
+            receiver = concat(receiver, self.channel_states.receiver)
         channels = Notes(sender, sender, sender, receiver).first("sender", "receiver")
-        is_member = np.append(self.members, True)
+        is_member = concat(self.members, True)
         return channels[is_member[channels.sender] & is_member[channels.receiver]]
 
     @cached_property
@@ -132,7 +132,7 @@ class Recorded:
 
     def parts_of(self, number: int) -> Int64:
         """The positions of one snapshot's states, followed by those of its channel states."""
-        at = np.append(self.state_at[number], self.channel_at[number])
+        at = concat(self.state_at[number], self.channel_at[number])
         return at[at < UNRECORDED]
 
     def name(self, number: int) -> int | str:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.reading import EVENTS, RECORD, Snapshots
@@ -24,7 +24,7 @@ class LaterActivity:
     def __init__(self, s: Snapshots, c: Channels) -> None:
         self.s = s
         finished = c[~isin(c.snapshot, s.unfinished(c))]
-        self.finished_states = np.append(finished.sender_recorded, finished.receiver_recorded)
+        self.finished_states = concat(finished.sender_recorded, finished.receiver_recorded)
 
     def finishes_another(self, at: Int64) -> Bool:
         """Whether each event's process later records its state for a snapshot that is finished."""

@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.rule import Finding
@@ -97,7 +97,7 @@ class Sums:
         transfers = s.kind(Kind.SEND, Kind.RECEIVE) & ~s.own
         with_amounts = transfers & s.present("snapshot.value")
         at = np.flatnonzero(with_amounts if with_amounts.any() else transfers)
-        is_member = np.append(r.members, True)
+        is_member = concat(r.members, True)
         crossing = at[is_member[s.process[at]] != is_member[s.peer[at]]]
         crossing = crossing[s.peer[crossing] >= 0]
         if not len(crossing):

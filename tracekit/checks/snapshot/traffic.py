@@ -6,7 +6,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, concat, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.facts import Facts, expand_ranges
 
@@ -120,7 +120,7 @@ class Traffic:
         return self._first(self._earliest, on, since)
 
     def _first(self, positions: Int64, on: Notes, since: Int64) -> Int64:
-        keys = np.append(positions, -1)[np.searchsorted(self._sent, self._keys(on, since))]
+        keys = concat(positions, -1)[np.searchsorted(self._sent, self._keys(on, since))]
         position = keys % self._width
         return np.where(
             (keys - position == self._keys(on, 0)) & (position < self._width - 2),

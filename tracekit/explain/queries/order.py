@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, factorize, order_by
+from tracekit.base.arrays import Bool, Int64, concat, factorize, order_by
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.trace.columns import is_text, numbers_of
@@ -109,7 +109,7 @@ class Order:
                 want="PROCESS:SEQ, such as n1:40",
             )
             raise self.error
-        by_name: Int64 = np.append(np.where(high - low == 1, rows[low], -1), -1)
+        by_name: Int64 = concat(np.where(high - low == 1, rows[low], -1), -1)
         return by_name.take(numbers_of(names.indices.fill_null(-1)))
 
     def _names(self, argument: pa.Array) -> pa.Array:

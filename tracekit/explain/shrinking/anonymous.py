@@ -18,6 +18,7 @@ import pyarrow as pa
 
 from tracekit.analysis.causes.stored import to_stored
 from tracekit.analysis.config_file import BOUNDS, CHANNELS
+from tracekit.base.arrays import concat
 from tracekit.base.locations import parse_event
 from tracekit.base.words import listed
 from tracekit.checks.paxos.ballots import Ballots
@@ -260,7 +261,7 @@ class _Rewriter:
         if column.texts is not None:
             pseudonyms = [self._string(name, text) for text in _strings(column)]
             new = pa.array(pseudonyms, pa.string()).dictionary_encode()
-            codes = np.append(new.indices.to_numpy(), np.int32(-1))[
+            codes = concat(new.indices.to_numpy(), np.int32(-1))[
                 np.where(present, column.array, -1)
             ]
             return Column(codes, column.mask, new.dictionary)

@@ -12,7 +12,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.corrected_clocks import correct_clocks
 from tracekit.checks.consistency.findings import Findings
@@ -240,8 +240,8 @@ def _replay(part: Subhistories, budget: Budget) -> Int64 | None:
         and part.history.choice_or_default.initial == "any"
         and len(actions.equals)
     ):
-        early = actions.equals[: 1 + int(np.argmax(np.append(actions.effect != ANY, True)))]
-        initial = int(np.append(early[early != ANY], initial)[0])
+        early = actions.equals[: 1 + int(np.argmax(concat(actions.effect != ANY, True)))]
+        initial = int(concat(early[early != ANY], initial)[0])
     if (actions.argument != ANY).any():
         try:
             states = _follow_steps(part, initial, budget)
@@ -250,7 +250,7 @@ def _replay(part: Subhistories, budget: Budget) -> Int64 | None:
         if states is None:
             return None
     else:
-        effects = np.append(initial, actions.effect)
+        effects = concat(initial, actions.effect)
         states = effects[
             np.maximum.accumulate(np.where(effects != ANY, np.arange(len(effects)), 0))
         ]

@@ -18,7 +18,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.statements import facts_of
 from tracekit.inputs.assemble.aligning import on_nearest_days, time_range
 from tracekit.inputs.find.table_parts import natural_order
@@ -236,7 +236,7 @@ def counters_of(log: Trace) -> dict[str, Range]:
     if clocks is not None and isinstance(clocks.items, Column) and clocks.filled.all():
         # The running total is held twice, at 8 bytes a member.
         require_room(16 * len(clocks.items), len(log), log.components, log.path)
-        sums = np.diff(np.append(0, np.cumsum(clocks.items.array))[clocks.bounds])
+        sums = np.diff(concat(0, np.cumsum(clocks.items.array))[clocks.bounds])
         return _ranges_by_process(log, sums)
     return _ranges_by_process(log, log.seq) if log.numbered else {}
 

@@ -18,7 +18,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.arrays import Bool, Int64, concat, unique
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching, numbers_of
 from tracekit.trace.schema import Kind, Type
 from tracekit.trace.trace import DIGITS, MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace
@@ -96,7 +96,7 @@ def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
     if isinstance(column, ListColumn):
         members = column.items.values() if isinstance(column.items, Mapping) else [column.items]
         places = np.concatenate([_of_each_type(member, False) for member in members])
-        return np.append(first, np.searchsorted(column.bounds, places, "right") - 1)
+        return concat(first, np.searchsorted(column.bounds, places, "right") - 1)
     if column.texts is not None:
         spellings = sum(
             matching(column.texts, pattern).astype(np.int64) << k
@@ -105,12 +105,10 @@ def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
         sorts = np.unique(spellings)
         if len(sorts) == 1:
             return first
-        of_rows = np.append(spellings, -1).astype(np.int8)[column.array]
+        of_rows = concat(spellings, -1).astype(np.int8)[column.array]
         return np.array([(of_rows == sort).argmax() for sort in sorts], np.int64)
     if column.dtype.kind == "f":
-        return np.append(
-            first, np.flatnonzero(present & (column.array != np.floor(column.array)))[:1]
-        )
+        return concat(first, np.flatnonzero(present & (column.array != np.floor(column.array)))[:1])
     return first
 
 

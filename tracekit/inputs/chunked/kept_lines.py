@@ -17,7 +17,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.inputs.chunked.choose_adapter import choose_from_start, mapping_of
@@ -157,7 +157,7 @@ class KeptLines:
         if not self.dropped and len(self.files) < 2:
             return None
         sifted = np.frombuffer(bytes(self.numbers), np.int64)
-        numbers = np.append(
+        numbers = concat(
             sifted, len(sifted) + self.dropped + np.arange(text.count(b"\n", self.sifted) + 1)
         )
         names, starts = zip(*self.files or [(self.path.name, 0)], strict=True)

@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.arrays import Int64, concat, isin, unique
 from tracekit.base.statements import Assumed
 from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt, event_lines
 from tracekit.inputs.chunked.context import first_and_last
@@ -168,9 +168,7 @@ class Mapped(Adapter):
 
 def _of_each_shape(raw: RawChunk, lines: Int64, scope: ChunkScope) -> Int64:
     """Returns a line of each shape among the earlier lines and a sample of the new ones."""
-    lines = unique(
-        np.append(lines[lines < scope.own.start], sample(lines[lines >= scope.own.start]))
-    )
+    lines = unique(concat(lines[lines < scope.own.start], sample(lines[lines >= scope.own.start])))
     written = slices(raw.text, raw.starts).view(pa.large_binary()).take(lines - 1).to_pylist()
     shapes = mask(pa.array([text[:MAX_SHAPE].decode("latin-1") for text in written], pa.string()))
     return lines[first_and_last(shapes.codes)[0][:MAX_MODELS]]
@@ -251,4 +249,4 @@ def _number_names(names: Column, chunk: Trace, scope: ChunkScope) -> Column:
     if len(entries) > MAX_OPEN_OPS:
         scope.doubts.append(f"more than {MAX_OPEN_OPS:,} operations are open at once")
     memory["ops"] = dict(entries[-MAX_OPEN_OPS:])
-    return Column(np.append(numbers, 0)[names.array], names.mask)
+    return Column(concat(numbers, 0)[names.array], names.mask)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from tracekit.base.arrays import concat
 from tracekit.base.locations import parse_place
 from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.lines import offsets_of
@@ -55,7 +56,7 @@ class RawChunk:
         self.context = context
         self.file = file
         self.text = b"".join([mark, *(line.text.encode("latin-1") for line in context), new])
-        self.starts = np.append(len(mark), offsets_of(b"\n", self.text) + 1)
+        self.starts = concat(len(mark), offsets_of(b"\n", self.text) + 1)
         self.shift = before - len(context)
 
     @property

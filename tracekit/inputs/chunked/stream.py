@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 import orjson
 
-from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.arrays import Int64, concat, isin, unique
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.ordering import doubt_chunk
 from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt
@@ -205,7 +205,7 @@ class Stream:
         chosen = unique(np.array([*short, *records[-1:], *scope.keep], np.int64))
         for _ in scope.needs:  # A line that is needed may need another.
             for lines, needed in scope.needs:
-                chosen = unique(np.append(chosen, needed[isin(lines, chosen)]))
+                chosen = unique(concat(chosen, needed[isin(lines, chosen)]))
         return chosen[chosen < end]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.inputs.lines.levels import Level, read_levels
 from tracekit.inputs.lines.times import STAMPED
 from tracekit.trace.columns import matching
@@ -51,7 +51,7 @@ def _find_continuations(lines: pa.Array) -> Bool:
 
 
 def _of_line_above(flags: Bool) -> Bool:
-    return np.append(False, flags[:-1])
+    return concat(False, flags[:-1])
 
 
 def _find_logged(lines: pa.Array, is_traceback: Bool) -> Int64:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import allowed, shared
 from tracekit.errors import TracekitError
@@ -86,7 +86,7 @@ class Text:
         numbers = np.empty(0, np.int64)
         texts = pa.array([], pa.large_string())
         for more_numbers, more_texts in (self.read_ending or self.read)():
-            numbers = np.append(numbers, more_numbers)[-ENDING:]
+            numbers = concat(numbers, more_numbers)[-ENDING:]
             latest = more_texts[-ENDING:].cast(pa.large_string())
             texts = pa.concat_arrays([texts, latest])[-ENDING:]
         return numbers, texts

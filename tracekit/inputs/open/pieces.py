@@ -18,7 +18,7 @@ from typing import IO, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.arrays import Int64, concat, isin, unique
 from tracekit.base.memory import release_freed
 from tracekit.base.threads import processors
 from tracekit.errors import TracekitError
@@ -60,7 +60,7 @@ class Piece(NamedTuple):
 
     def texts(self) -> pa.LargeStringArray:
         """Returns each line with its line feed, without copying it."""
-        return slices(self.data, np.append(0, self.feeds + 1))[: self.lines]
+        return slices(self.data, concat(0, self.feeds + 1))[: self.lines]
 
     def with_data(self, data: bytes) -> Piece:
         """Returns the piece with other contents, which must have as many lines."""
@@ -218,7 +218,7 @@ class Text:
             groups = np.split(new, np.flatnonzero(np.diff(owners)) + 1)
             pieces = zip(self.again(unique(owners).tolist()), groups, strict=True)
             lines_by_piece = [piece.texts().take(group + 1 - piece.line) for piece, group in pieces]
-            known = np.append(known, new)
+            known = concat(known, new)
             order = np.argsort(known, kind="stable")
             self._taken = known, texts = (
                 known[order],

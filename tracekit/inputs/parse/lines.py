@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.arrow_functions import call_function
 
 
@@ -46,13 +46,13 @@ def numbered_lines(data: bytes, first: int = 1) -> Iterator[tuple[int, bytes]]:
 
 def all_lines(data: bytes) -> pa.LargeBinaryArray:
     """Returns every line with its line feed, as an Arrow array that shares the memory of `data`."""
-    return slices(data, np.append(0, offsets_of(b"\n", data) + 1)).view(pa.large_binary())
+    return slices(data, concat(0, offsets_of(b"\n", data) + 1)).view(pa.large_binary())
 
 
 def lines_by_number(data: bytes) -> pa.LargeStringArray:
     """Like `split_lines`, but keeps the empty lines, so that line k is at position k - 1."""
     data = with_line_feeds(data).removesuffix(b"\n")
-    starts = np.append(0, offsets_of(b"\n", data) + 1)
+    starts = concat(0, offsets_of(b"\n", data) + 1)
     return slices(data.replace(b"\n", b""), starts - np.arange(len(starts)))
 
 
@@ -72,8 +72,8 @@ def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Arra
     """
     data = with_line_feeds(data)
     feeds = offsets_of(b"\n", data)
-    starts = np.append(0, feeds + 1)
-    ends = np.append(feeds, len(data))
+    starts = concat(0, feeds + 1)
+    ends = concat(feeds, len(data))
     filled = np.flatnonzero(ends > starts)
     if keep_ends:
         lines = slices(data, starts)
@@ -98,7 +98,7 @@ def joined_lines(texts: pa.Array) -> bytes:
 
 def slices(data: bytes, starts: Int64) -> pa.LargeStringArray:
     """Cuts `data` at the given offsets, without copying it."""
-    offsets = np.append(starts, len(data))
+    offsets = concat(starts, len(data))
     return pa.LargeStringArray.from_buffers(len(starts), pa.py_buffer(offsets), pa.py_buffer(data))
 
 

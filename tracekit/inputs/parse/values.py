@@ -19,7 +19,7 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.exact_json import EXACT, UNUSUAL_NUMBER, whole
 from tracekit.base.immutable import immutable
 from tracekit.base.nesting import MAX_DEPTH, too_deep
@@ -118,7 +118,7 @@ class Values:
         if None in items:
             is_present = [item is not None for item in items]
             new_codes = np.where(is_present, np.cumsum(is_present, dtype=np.int32) - 1, -1)
-            codes = np.append(new_codes, np.int32(-1)).astype(np.int32)[codes]
+            codes = concat(new_codes, np.int32(-1)).astype(np.int32)[codes]
             items = [item for item in items if item is not None]
         kinds = set(map(type, items))
         if kinds <= {str}:
@@ -194,7 +194,7 @@ class Values:
             and self.codes[0] == 0
             and (self.codes[1:] > self.codes[:-1]).all()
         )
-        return distinct if is_in_row_order else np.append(distinct, 0)[self.codes]
+        return distinct if is_in_row_order else concat(distinct, 0)[self.codes]
 
     @property
     def present(self) -> Bool:
@@ -228,7 +228,7 @@ class Values:
             if used[:-1].all():
                 return self
         used = used[:-1]
-        table = np.append(np.cumsum(used) - 1, -1).astype(np.int32)
+        table = concat(np.cumsum(used) - 1, -1).astype(np.int32)
         kept = isinstance(self.distinct, list)
         some = list(compress(self.distinct, used)) if kept else self.distinct.filter(pa.array(used))
         return Values(table[codes], some, self.unique)
@@ -254,7 +254,7 @@ class Values:
         if is_wanted.all():
             return self.present
         if np.count_nonzero(is_wanted) > 4:
-            return np.append(is_wanted, False)[self.codes]
+            return concat(is_wanted, False)[self.codes]
         rows = np.zeros(len(self), np.bool_)
         # Comparing is ten times as fast as looking up.
         for code in np.flatnonzero(is_wanted).tolist():
@@ -404,6 +404,4 @@ def _parse_all(distinct: pa.StringArray) -> Any:
 def with_strings(values: Values, distinct: pa.Array) -> Values:
     """Replaces a column's distinct values. Equal strings get one code, and nulls become absent."""
     encoded = Values.of_texts(distinct)
-    return Values(
-        np.append(encoded.codes, np.int32(-1))[values.codes], encoded.distinct, unique=True
-    )
+    return Values(concat(encoded.codes, np.int32(-1))[values.codes], encoded.distinct, unique=True)

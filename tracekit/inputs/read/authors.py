@@ -17,7 +17,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.english.grammar import PROSE
@@ -159,7 +159,7 @@ def find_authors(name: Int64, piece: Int64, time: Int64) -> Authors:
     name: a code, or -1 for a row that names no server.
     """
     rows = np.arange(len(name))
-    names = np.append(name, -1)
+    names = concat(name, -1)
     first, last = neighbours(name >= 0, piece)
     above = np.where(first < 0, names[last], names[first])
     below = np.where(last < 0, names[first], names[last])
@@ -167,7 +167,7 @@ def find_authors(name: Int64, piece: Int64, time: Int64) -> Authors:
     # A stretch runs from one named row to the next. `pause` is the time before each of its later
     # rows.
     pause = np.abs(np.diff(time, prepend=time[:1]))
-    stretch = np.append(-1, first[:-1])
+    stretch = concat(-1, first[:-1])
     pause[(stretch < 0) | (piece != piece[stretch])] = 0
     longest = np.zeros(len(name) + 1, np.int64)
     by_length = order_by(pause)

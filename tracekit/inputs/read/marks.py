@@ -8,7 +8,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.arrow_functions import match_regex
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.trace.columns import numbers_of
@@ -46,8 +46,8 @@ def _is_inside_flood(texts: pa.Array, codes: Int64) -> Bool:
     stamps = pc.struct_field(extract_groups(texts, SECOND_OF_LINE), [0])
     second = numbers_of(pc.dictionary_encode(stamps).indices.fill_null(-1))
     repeats = (np.diff(second) == 0) & (np.diff(codes) == 0) & (second[1:] >= 0)
-    follows_same = np.append(False, repeats)
-    precedes_same = np.append(repeats, False)
+    follows_same = concat(False, repeats)
+    precedes_same = concat(repeats, False)
     burst = np.cumsum(~follows_same)
     is_flood = np.bincount(burst)[burst] > FLOOD
     is_inside: Bool = is_flood & follows_same & precedes_same

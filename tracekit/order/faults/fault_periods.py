@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Int64, concat, isin, order_by, unique
 from tracekit.order.faults.episodes import FAULTS, Episode, episodes
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -53,8 +53,8 @@ def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
         [NEVER if episode.end is None else times[episode.end] for episode in lasting], np.int64
     )
     reach = np.maximum.accumulate(ends)
-    is_first = np.append(True, starts[1:] > reach[:-1])
-    return starts[is_first], reach[np.append(is_first[1:], True)]
+    is_first = concat(True, starts[1:] > reach[:-1])
+    return starts[is_first], reach[concat(is_first[1:], True)]
 
 
 def lasting_episodes(paired: Sequence[Episode]) -> list[Episode]:

@@ -20,7 +20,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Int64, concat, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
@@ -134,13 +134,13 @@ class _Network:
         node[seen[1:] == np.repeat(seen[self.starts[:-1]], np.diff(self.starts))] = -1
         begins = np.flatnonzero(first)
         process = np.searchsorted(self.starts, begins, side="right")
-        ends = np.minimum(np.append(begins[1:], len(first)), self.starts[process])
+        ends = np.minimum(concat(begins[1:], len(first)), self.starts[process])
         so_far = np.concatenate([[0], np.cumsum(self.weights)])
         follows = np.flatnonzero(np.diff(process, prepend=-1) == 0)
         sources = np.concatenate([node[self.sources], follows - 1])
         targets = np.concatenate([node[self.targets], follows])
         held = _closure(so_far[ends] - so_far[begins], sources, targets, self.scope.ends)
-        return held if isinstance(held, str) else np.append(held, True)[node]
+        return held if isinstance(held, str) else concat(held, True)[node]
 
     def _gains_nothing(self) -> bool:
         """Whether each event's gain is canceled by the events that send to it.

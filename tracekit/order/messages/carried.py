@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, factorize
+from tracekit.base.arrays import Int64, combine_codes, concat, factorize
 from tracekit.order.messages.fitting import ABSENT, STRANGER, Fits, read_ends
 from tracekit.trace.building.vectors import as_matrix, require_room
 from tracekit.trace.columns import Column, ListColumn
@@ -68,10 +68,10 @@ def read_stamps(trace: Trace) -> Int64 | None:
             received = as_matrix(carried, receives, trace.components)
             values = combine_codes(*np.concatenate([sent, received]).T)
         elif isinstance(own, Column) and isinstance(carried, Column) and carried.texts is None:
-            values = np.append(own.array[sends], carried.array[receives])
+            values = concat(own.array[sends], carried.array[receives])
         else:
             continue
         stamp = np.full(len(trace), ABSENT, np.int64)
-        stamp[np.append(sends, receives)] = factorize(values)[1]
+        stamp[concat(sends, receives)] = factorize(values)[1]
         return stamp
     return None

@@ -8,7 +8,7 @@ from itertools import product
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by, unique
+from tracekit.base.arrays import Int64, combine_codes, concat, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
@@ -88,7 +88,7 @@ class Fits:
         matches = [np.empty((2, 0), np.int64)]
         total = 0
         for rows, at, common in _pair_shapes(fields, sends, receives):
-            both = np.append(rows, receives[at])
+            both = concat(rows, receives[at])
             keys = combine_codes(np.zeros_like(both), *(field[both] for field in common))
             distinct, group = factorize(keys)
             sent, received = np.split(total + group, [len(rows)])
@@ -114,14 +114,14 @@ class Fits:
 
 
 def _sum_ranges(values: Int64, starts: Int64) -> Int64:
-    return np.diff(np.append(0, np.cumsum(values))[starts])
+    return np.diff(concat(0, np.cumsum(values))[starts])
 
 
 def _pair_shapes(
     fields: Sequence[Int64], sends: Int64, receives: Int64
 ) -> Iterator[tuple[Int64, Int64, list[Int64]]]:
     """Yields rows of sends, positions of receives, and the fields that all of them record."""
-    both = np.append(sends, receives)
+    both = concat(sends, receives)
     shape = np.zeros_like(both)
     compared = []
     for field in fields:
@@ -144,5 +144,5 @@ def _pair_shapes(
 def _list_by_key(pairs: list[Int64], key_count: int) -> tuple[Int64, Int64]:
     """Sorts pairs of key and value. Returns the values, and where each key begins in them."""
     keys, values = np.concatenate(pairs, axis=1)
-    starts = np.append(0, np.cumsum(np.bincount(keys, minlength=key_count)))
+    starts = concat(0, np.cumsum(np.bincount(keys, minlength=key_count)))
     return values[order_by(keys)], starts

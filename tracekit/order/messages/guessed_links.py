@@ -13,7 +13,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, order_by
 from tracekit.kernels.engine import kernels
 from tracekit.order.messages.carried import MOST, read_stamps
 from tracekit.order.messages.fitting import ABSENT, Envelopes, Fits, encode
@@ -161,7 +161,7 @@ def _estimate_send_times(time: Int64, envelopes: Envelopes, fits: Fits, receives
 
     # A channel's short delays show the offset of its clocks. The very shortest may be wrong pairs.
     sizes = np.bincount(sampled, minlength=len(channels))
-    ranked = np.append(delays[order_by(sampled, delays)], 0)
+    ranked = concat(delays[order_by(sampled, delays)], 0)
     shortest = ranked[np.cumsum(sizes) - sizes + sizes // 4][channel]
     earliest = time[receives] - shortest - PATIENCE * typical
     latest = time[receives] + np.where(shortest < 0, typical - shortest, 0)
@@ -189,7 +189,7 @@ def _sample_delays(fits: Fits, sent: Int64, received: Int64, channel: Int64) -> 
 
     # The latest send before the receive is then the better estimate.
     group_of_send = np.repeat(np.arange(len(fits.send_starts) - 1), np.diff(fits.send_starts))
-    keys = combine_codes(np.append(group_of_send, group), np.append(sent, arrival))
+    keys = combine_codes(concat(group_of_send, group), concat(sent, arrival))
     latest = np.searchsorted(keys[: len(sent)], keys[len(sent) :], side="right") - 1
     is_lossy &= latest >= fits.send_starts[group]
     return channel[at[firsts]], np.where(is_lossy, arrival - sent[latest], delays)

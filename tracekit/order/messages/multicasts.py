@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -32,11 +32,11 @@ def find_copies(trace: Trace, rows: Int64, before: Int64) -> tuple[Int64, Int64]
     rows = rows[order]
     before = before[order]
 
-    begins = before != np.append(-1, rows)[:-1]
+    begins = before != concat(-1, rows)[:-1]
     firsts = before[begins]
     multicast = np.cumsum(begins) - 1
     addressed = combine_codes(
-        np.append(np.arange(len(firsts)), multicast), peer.array[np.append(firsts, rows)]
+        concat(np.arange(len(firsts)), multicast), peer.array[concat(firsts, rows)]
     )
     is_new = _is_first(addressed)[len(firsts) :]
     return rows[is_new], firsts[multicast[is_new]]

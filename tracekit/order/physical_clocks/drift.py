@@ -18,7 +18,7 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, concat, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
@@ -83,7 +83,7 @@ class Readings:
     def exchanges(self) -> Int64:
         """Shape (pairs,): the number of messages in the less used direction."""
         _, bounds, forward = self._by_pair
-        forth = np.diff(np.append(0, np.cumsum(forward))[bounds])
+        forth = np.diff(concat(0, np.cumsum(forward))[bounds])
         fewer: Int64 = np.minimum(forth, np.diff(bounds) - forth)
         return fewer
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, factorize
+from tracekit.base.arrays import Int64, concat, factorize
 from tracekit.base.immutable import immutable
 from tracekit.order.happens_before import HappensBefore
 
@@ -75,7 +75,7 @@ def offsets_of(order: HappensBefore) -> Offsets | None:
     timed = usable[edges.sources] & usable[edges.targets]
     sources = edges.sources[timed]
     targets = edges.targets[timed]
-    involved, ends = factorize(trace.process[np.append(sources, targets)].astype(np.int64))
+    involved, ends = factorize(trace.process[concat(sources, targets)].astype(np.int64))
     if len(involved) > MAX_PROCESSES:
         return None
 

@@ -35,7 +35,7 @@ from enum import Enum, auto
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, concat, order_by
 from tracekit.base.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
@@ -120,7 +120,7 @@ def compare_clocks(
 
 def _largest_declared(skew: Skew, processes: Int64) -> int | None:
     """Returns the largest declared bound, or None unless the bounds cover all these processes."""
-    bounds = np.append(skew.own[processes], skew.common)
+    bounds = concat(skew.own[processes], skew.common)
     declared = bounds < UNDECLARED
     covers_all = declared[-1] or (len(processes) > 0 and declared[:-1].all())
     return int(bounds[declared].max()) if covers_all else None
@@ -171,7 +171,7 @@ def _latest_reading_received(
     receive = receive[ordered]
     # A receive takes the largest of the sender's last reading, what had reached the sender, and
     # what had reached its own process. In Lamport order, the last two are already computed.
-    sent = np.append(reading[followed], NO_READING)[last_followed[sources]]
+    sent = concat(reading[followed], NO_READING)[last_followed[sources]]
     previous_receive = np.where(
         receive > order.starts[process[order.receives[receive]]], receive - 1, -1
     )

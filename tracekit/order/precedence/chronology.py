@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by
 from tracekit.order.precedence.real_time import ordering_clock, physical_clock
 from tracekit.trace.trace import Trace
 
@@ -45,7 +45,7 @@ class Chronology:
     def first_after(self, rows: Int64, among: Int64) -> Int64:
         """For each of the rows, the first event `among` some that is not before it."""
         among = self.sort(among)
-        return np.append(among, -1)[np.searchsorted(self.rank[among], self.rank[rows])]
+        return concat(among, -1)[np.searchsorted(self.rank[among], self.rank[rows])]
 
     def between(self, starts: Int64, ends: Int64) -> Int64:
         """How far apart events are: in ns, or without times in events."""

@@ -14,7 +14,7 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
@@ -155,7 +155,7 @@ def find_seams(process: Codes) -> Bool:
     rows = np.arange(len(process))
     last = np.zeros(int(process.max(initial=0)) + 2, np.int64)
     last[process] = rows
-    return np.append(False, np.maximum.accumulate(last[process])[:-1] < rows[1:])
+    return concat(False, np.maximum.accumulate(last[process])[:-1] < rows[1:])
 
 
 def may_have_seams(process: Codes) -> bool:

@@ -9,7 +9,14 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Rows, combine_codes, factorize, inverse_permutation, order_by
+from tracekit.base.arrays import (
+    Rows,
+    combine_codes,
+    concat,
+    factorize,
+    inverse_permutation,
+    order_by,
+)
 from tracekit.execution import Execution
 from tracekit.history.intervals import READS
 from tracekit.report.times import Times
@@ -79,8 +86,8 @@ def _with_values_after_origins(execution: Execution, times: Times, rows: Rows) -
         writes = writes[is_plausible]
         reads = reads[is_plausible]
     broadcasts, deliveries = _find_deliveries(execution)
-    causes = np.append(writes, broadcasts)
-    effects = np.append(reads, deliveries)
+    causes = concat(writes, broadcasts)
+    effects = concat(reads, deliveries)
     rank = inverse_permutation(rows)
     if (rank[causes] < rank[effects]).all():
         return rows
@@ -88,8 +95,8 @@ def _with_values_after_origins(execution: Execution, times: Times, rows: Rows) -
     program = execution.program_order
     edges = execution.happens_before.with_guesses().edges()
     position = inverse_permutation(program.rows)
-    sources = position[np.append(edges.sources, causes)]
-    targets = position[np.append(edges.targets, effects)]
+    sources = position[concat(edges.sources, causes)]
+    targets = position[concat(edges.targets, effects)]
     # The gaps leave room for the events that move.
     place = rank[program.rows].astype(np.int64) * len(rows)
     rounds = min(len(sources) + 1, max(MAX_ROUNDS, MAX_STEPS // len(rows)))

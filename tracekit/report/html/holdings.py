@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import isin
+from tracekit.base.arrays import concat, isin
 from tracekit.order.physical_clocks.shared_clock import MAX_READING
 from tracekit.registry import checks_about
 from tracekit.report.html.columns import Columns
@@ -48,7 +48,7 @@ def _pack(columns: Columns, source: Holdings, wanted: NDArray[np.bool_]) -> dict
     start_position = position[source.locks.rows[source.all.at]]
 
     # The page may show only some events, so positions in the run become event numbers on the page.
-    on_page = np.append(position[columns.rows], len(position))
+    on_page = concat(position[columns.rows], len(position))
     start, end = np.interp([start_position, end_position], on_page, np.arange(len(on_page)))
 
     has_lane = source.all.holder < len(columns.trace.processes)

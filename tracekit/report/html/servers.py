@@ -12,7 +12,7 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.stall import Outage
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, concat
 from tracekit.base.words import duration_between, short_id
 from tracekit.checks.leaders.availability import DETECTION_NS
 from tracekit.checks.leaders.check import MAX_ENTRIES, Leadership, measure_groups
@@ -137,7 +137,7 @@ def _list_states(
     signs = group.availability.signs
     signs = signs[signs.server == code].by("at")
     # A candidate that steps back and stands again has been waiting all along.
-    is_brief = np.append(np.diff(time[signs.at]) < DETECTION_NS, False)
+    is_brief = concat(np.diff(time[signs.at]) < DETECTION_NS, False)
     signs = signs[~(is_brief & (signs.state == State.UNSURE) & (signs.previous == State.WAITING))]
     leads = roles.leads[signs.at] & roles.leaders_serve
     is_change = (np.diff(signs.state, prepend=-1) != 0) | (leads & ~np.roll(leads, 1))

@@ -7,7 +7,7 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.arrays import Bool, Int64, concat, unique
 from tracekit.execution import Execution
 from tracekit.report.times import Times
 from tracekit.trace.columns import AnyColumn, Column, from_arrow
@@ -80,7 +80,7 @@ def _derive_balances(execution: Execution) -> Column | None:
     if change is None:
         return None
     program = execution.program_order
-    running = np.append(0, np.cumsum(change[program.rows]))
+    running = concat(0, np.cumsum(change[program.rows]))
     first = program.starts[trace.process]
     gained = running[first + program.index + 1] - running[first]
 
@@ -135,6 +135,6 @@ def _read_recorded_states(
     amount, has_amount = scale.units(AMOUNT)
     is_own_state = trace.named("snapshot.record") & has_amount & ~having(trace, "snapshot.process")
     _, receives, last = execution.program_order.last_of(trace.process, trace.is_kind(Kind.RECEIVE))
-    last_received = np.append(change[receives], 0)[last]
+    last_received = concat(change[receives], 0)[last]
     is_early, _ = _read_numbers(trace, "snapshot.before_receive")
     return amount + np.where(is_early, last_received, 0), is_own_state

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Rows, combine_codes, order_by
+from tracekit.base.arrays import Bool, Rows, combine_codes, concat, order_by
 from tracekit.execution import Execution
 from tracekit.report.state.model import NEVER, Lifetimes, Phrase, Values
 from tracekit.report.state.variables import find_keys, pair_neighbors
@@ -39,11 +39,11 @@ def find_items(collection: Collection, trace: Trace, program: Rows) -> Lifetimes
     # An item ends at the next event about it, or at the next one that clears the collection.
     identity = (find_keys(trace, field).of_row[rows] for field in collection.identity)
     earlier, later = pair_neighbors(combine_codes(process, *identity))
-    clearing = np.append(np.flatnonzero(clears[rows]), len(rows))
+    clearing = concat(np.flatnonzero(clears[rows]), len(rows))
     end = clearing[np.searchsorted(clearing, np.arange(len(rows)), side="right")]
     end[earlier] = np.minimum(end[earlier], later)
-    has_end = np.append(process, -1)[end] == process
-    end_rows = np.where(has_end, np.append(rows, NEVER)[end], NEVER)
+    has_end = concat(process, -1)[end] == process
+    end_rows = np.where(has_end, concat(rows, NEVER)[end], NEVER)
 
     added = adds[rows]
     label = _read_label(collection.label, trace, rows[added])

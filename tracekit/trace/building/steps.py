@@ -11,7 +11,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Int64, unique
+from tracekit.base.arrays import Int64, concat, unique
 from tracekit.base.exact_json import replace_floats, whole
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
@@ -115,7 +115,7 @@ def _parse_in_bulk(texts: pa.Array) -> tuple[pa.Array, Int64]:
     )
     unreadable = numbers_of(pc.is_null(pc.binary_join_element_wise(f, key, value, version, "")))
     version = pc.if_else(pc.equal(version, ""), None, version).cast(pa.int64())
-    bounds = np.append(0, np.cumsum(np.maximum(sizes, 0)))
+    bounds = concat(0, np.cumsum(np.maximum(sizes, 0)))
     sizes[np.searchsorted(bounds, np.flatnonzero(unreadable), "right") - 1] = -1
     steps = pa.StructArray.from_arrays([f, key, value, version], fields=list(STEP))
     return pa.ListArray.from_arrays(pa.array(bounds, pa.int32()), steps, STEPS), np.flatnonzero(

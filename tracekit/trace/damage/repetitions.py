@@ -15,7 +15,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin, order_by, unique
 from tracekit.base.statements import Assumed, facts_of
 from tracekit.base.words import count
 from tracekit.trace.building.assemble import advances, file_order
@@ -72,8 +72,8 @@ def _without_repetitions(trace: Trace) -> Trace:
         again, adjacent = _with_distant_repeats(trace, order, time, pairs)
         certain = adjacent & _has_fine_clock(trace, time, again)
     in_blocks = difference(_find_repeated_vectors(trace, order), again)
-    again = np.append(again, in_blocks)
-    certain = np.append(certain, np.zeros(len(in_blocks), np.bool_))
+    again = concat(again, in_blocks)
+    certain = concat(certain, np.zeros(len(in_blocks), np.bool_))
     if trace.run.repeats == "drop" or certain.all():
         return _without(trace, again)
     kept = _without(trace, again[certain])
@@ -222,8 +222,8 @@ def _with_distant_repeats(
     by_time = timed[order_by(trace.process[timed], time.array[timed], _fingerprints(trace)[timed])]
     originals, repeats = equal_rows(trace, (by_time[:-1], by_time[1:]))
     is_new = ~isin(repeats, known_repeats)
-    originals = np.append(known_originals, originals[is_new])
-    repeats = np.append(known_repeats, repeats[is_new])
+    originals = concat(known_originals, originals[is_new])
+    repeats = concat(known_repeats, repeats[is_new])
 
     previous_row = np.empty(len(trace), np.int64)
     previous_row[order] = np.roll(order, 1)

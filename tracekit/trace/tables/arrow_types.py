@@ -10,6 +10,7 @@ from contextlib import suppress
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrays import concat
 from tracekit.base.spelling import letters_of
 from tracekit.trace.columns import AnyColumn, from_arrow, is_list, is_text, supported
 from tracekit.trace.schema import FIELD, REQUIRED, Type
@@ -147,7 +148,7 @@ def _plain_members(array: pa.Array) -> pa.Array:
             [*map(plain, array.flatten())], [field.name for field in kind], mask=absent
         )
     if pa.types.is_map(kind):
-        offsets = pa.array(np.asarray(array.offsets), mask=np.append(np.asarray(absent), False))
+        offsets = pa.array(np.asarray(array.offsets), mask=concat(np.asarray(absent), False))
         return pa.MapArray.from_arrays(offsets, plain(array.keys), plain(array.items))
     if is_list(kind):
         lists = array.cast(pa.large_list(kind.value_type))

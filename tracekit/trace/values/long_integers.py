@@ -25,7 +25,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.exact_json import EXACT, replace_floats
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, from_values, matching
 from tracekit.trace.trace import DIGITS, Trace
@@ -45,7 +45,7 @@ def digit_columns(name: str, written: AnyColumn) -> dict[str, AnyColumn]:
     written: the field's values as JSON texts.
     """
     assert isinstance(written, Column) and written.texts is not None, "JSON is text"
-    is_long = np.append(matching(written.texts, LONG_INTEGER), False)[written.array]
+    is_long = concat(matching(written.texts, LONG_INTEGER), False)[written.array]
     if not is_long.any():
         return {}
     return {name + DIGITS: Column(np.where(is_long, written.array, -1), is_long, written.texts)}

@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import factorize
+from tracekit.base.arrays import concat, factorize
 from tracekit.trace.columns import Column, from_arrow, matching, numbers_of
 from tracekit.trace.trace import VALUE_SPELLING, Trace
 
@@ -44,14 +44,14 @@ def with_texts(column: Column, texts: pa.Array, *, as_integers: bool) -> Column:
     as_integers: if that is what all are.
     """
     if as_integers and matching(texts, INTEGER).all():
-        return Column(np.append(numbers_of(texts.cast(pa.int64())), 0)[column.array], column.mask)
+        return Column(concat(numbers_of(texts.cast(pa.int64())), 0)[column.array], column.mask)
     return _column_of(column.replace(texts=texts).to_arrow())
 
 
 def set_spelling_aside(value: Column, *, as_integers: bool) -> dict[str, Column]:
     """Returns `value` without zero fractions, and `VALUE_SPELLING` for the rows that had one."""
     texts = without_zero_fractions(value.texts)
-    has_changed = np.append(numbers_of(pc.not_equal(texts, value.texts)), False)[value.array]
+    has_changed = concat(numbers_of(pc.not_equal(texts, value.texts)), False)[value.array]
     if not has_changed.any():
         return {"value": value}
     spelling = Column(np.where(has_changed, value.array, -1), has_changed, value.texts)

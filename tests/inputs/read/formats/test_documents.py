@@ -121,9 +121,7 @@ def read(
 
     ends = np.cumsum([len(text.encode()) for text in texts])
     source = Source("".join(texts).encode(), syntax, work, parse)
-    column = JsonColumn.of(
-        source, np.stack([np.append(0, ends[:-1]), ends], axis=1), print
-    ).column()
+    column = JsonColumn.of(source, np.stack([np.r_[0, ends[:-1]], ends], axis=1), print).column()
     by_parser = left.copy()
     return [column.at(row) for row in range(len(texts))], [parse(text) for text in texts], by_parser
 

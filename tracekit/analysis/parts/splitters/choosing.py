@@ -8,7 +8,7 @@ from fnmatch import fnmatchcase
 import numpy as np
 
 from tracekit.analysis.parts.splitter import SHARED, UNREAD, Labels, labels_of
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, concat
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
@@ -77,7 +77,7 @@ def of_domain(domain: str) -> Rows:
         names = chunk.get("name")
         if names is not None and names.texts is not None:
             ours = matching(names.texts, rf"^{domain}\.")
-            chosen |= np.append(ours, False)[names.array]
+            chosen |= concat(ours, False)[names.array]
         return chosen | stops(chunk) | chunk.is_kind(Kind.FAULT)
 
     return choose

@@ -15,7 +15,7 @@ from tracekit.analysis.parts.splitter import (
     labels_of,
 )
 from tracekit.analysis.parts.splitters.choosing import by, columns, evenly_timed, keeps_order, stops
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, concat
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.dht.ring import Ring
 from tracekit.execution import Execution
@@ -69,7 +69,7 @@ def _label_by_call(chunk: Trace, final: bool) -> Labels:
         chunk.named("dht.lookup", "dht.found"), labels_of(chunk, "dht.call", 0), UNREAD
     )
     program = ProgramOrder.of(chunk)
-    ends = np.append(program.starts[:-1], program.starts[1:] - 1)[
+    ends = concat(program.starts[:-1], program.starts[1:] - 1)[
         np.tile(np.diff(program.starts) > 0, 2)
     ]
     labels[program.rows[ends]] = SHARED

@@ -28,7 +28,7 @@ from tracekit.analysis.parts.splitters.messages import (
     with_messages,
     without_send,
 )
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, concat
 from tracekit.base.statements import Assumed
 from tracekit.checks.clock.hybrid import COARSE, COLUMNS, HybridClocks
 from tracekit.checks.clock.lamport import LamportClocks
@@ -106,7 +106,7 @@ def _last_multicast(window: Window, clocks: LogicalClocks) -> Bool:
     last = np.flatnonzero(_last(window, clocks.timed.present))
     last_of_process = np.zeros(len(trace.processes), np.int64)
     last_of_process[trace.process[last]] = last
-    sends = np.append(clocks.copies, clocks.timed.before[clocks.copies])
+    sends = concat(clocks.copies, clocks.timed.before[clocks.copies])
     return mask(window, sends[clocks.has_same_stamp(sends, last_of_process[trace.process[sends]])])
 
 
@@ -159,7 +159,7 @@ def _near_unclear_zeros(clocks: LogicalClocks) -> Bool:
     if not timed.absent:
         zeros, left, right = zeros_between(timed, clocks.zero & timed.present, trace.process)
         unclear[zeros[clocks.clock[right] < clocks.clock[left]]] = False
-    unclear = np.append(unclear, False)
+    unclear = concat(unclear, False)
     near: Bool = unclear[:-1] | unclear[timed.before] | unclear[send_of]
     return near
 

@@ -20,7 +20,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, last_of_each
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.history import History, history_of
 from tracekit.history.models import ANY, COMPUTED, Actions
@@ -70,7 +70,7 @@ def carry_registers(window: Window) -> Carry:
 
     keep = ~is_before_fence
     keep[actions.operation] = ~past.forgotten
-    keep[np.append(actions.malformed, actions.lost)] = True
+    keep[concat(actions.malformed, actions.lost)] = True
     keep |= pending | operations.doubtful | recent[operations.row] | recent[operations.completion]
 
     spare = abandoned & is_before_fence
@@ -145,9 +145,7 @@ def _past(history: History, limit: Int64) -> _Past:
     key = history.keys[0][actions.operation]
     known = actions.end != NEVER
     end = np.where(known, actions.end + skew * known, NEVER)
-    values, code = factorize(
-        combine_codes(np.tile(key, 2), np.append(actions.effect, actions.equals))
-    )
+    values, code = factorize(combine_codes(np.tile(key, 2), concat(actions.effect, actions.equals)))
     stored, expected = np.split(code, 2)
     updates = actions.effect != ANY
     blind = (actions.effect >= 0) & (actions.equals == ANY) & (actions.differs == ANY)
@@ -203,10 +201,10 @@ def _overlaps_nothing(history: History, key: Int64, end: Int64) -> Bool:
     position = np.arange(len(order))
     last = np.flatnonzero(last_of_each(np.ones(len(order), np.bool_), key))[factorize(key)[1]]
     end = np.where(end == NEVER, start[np.minimum(position + AFTER_UNKNOWN, last)], end)
-    times, rank = np.unique(np.append(start, end), return_inverse=True)
+    times, rank = np.unique(concat(start, end), return_inverse=True)
     begins, ends = np.split(np.tile(key, 2) * len(times) + rank, 2)
     alone = np.empty(len(order), np.bool_)
-    alone[order] = (np.append(-1, np.maximum.accumulate(ends)[:-1]) < begins) & (
-        ends < np.append(begins[1:], NEVER)
+    alone[order] = (concat(-1, np.maximum.accumulate(ends)[:-1]) < begins) & (
+        ends < concat(begins[1:], NEVER)
     )
     return alone

@@ -8,7 +8,7 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.analysis.progress.lines.stretch import Stretch
-from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.arrays import Int64, concat, isin, order_by
 from tracekit.base.locations import parse_place
 from tracekit.checks.rules.work import chronology_of
 from tracekit.english.trouble import SIGNAL
@@ -57,9 +57,7 @@ class RunLog:
         """For each event of the run, the line of this log's last event until then, or 0."""
         if not self.order.is_shared:  # An event of another log may be later than all of these.
             rows = np.where(isin(rows, self.rows), rows, len(self.trace) - 1)
-        return np.append(0, self.numbers)[
-            np.searchsorted(self._ranks, self.order.rank[rows], "right")
-        ]
+        return concat(0, self.numbers)[np.searchsorted(self._ranks, self.order.rank[rows], "right")]
 
     @cached_property
     def _ranks(self) -> Int64:
@@ -71,7 +69,7 @@ class RunLog:
         stretch = self.around(line)
         start = int(np.searchsorted(stretch.numbers, line, "right"))
         if stretch.times is not None and self.order.time is not None:
-            is_later = np.append(stretch.times[start:] >= self.order.time[row], True)
+            is_later = concat(stretch.times[start:] >= self.order.time[row], True)
             start += int(np.argmax(is_later))
         return stretch, start
 

@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 
 from tracekit.analysis.progress.lines.stretch import COUNTER, STAMP, Stretch
 from tracekit.analysis.progress.lines.writers import find_writers
-from tracekit.base.arrays import Int64, combine_codes, factorize, unique
+from tracekit.base.arrays import Int64, combine_codes, concat, factorize, unique
 from tracekit.base.words import shorten_within
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
@@ -82,7 +82,7 @@ class Reader:
         written = table.times.comparable
         is_anchor = (rows >= 0) & (written != 0)
         if not is_anchor.any():  # An event may be on the second line of its entry.
-            is_anchor = (rows >= 0) & np.append(False, written[:-1] != 0)
+            is_anchor = (rows >= 0) & concat(False, written[:-1] != 0)
         if not is_anchor.any():
             return None
         positions = np.arange(len(rows))

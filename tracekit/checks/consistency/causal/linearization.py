@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Int64, concat, inverse_permutation, order_by
 from tracekit.checks.consistency.findings import MAX_CERTIFIED
 from tracekit.checks.consistency.session_history import session_history
 from tracekit.execution import Execution
@@ -63,7 +63,7 @@ def linearize(sessions: Sessions, start: Int64, end: Int64) -> Int64 | None:
     initial_until = np.full(len(sessions.names), BEGINNING)
     np.maximum.at(initial_until, sessions.key[initial_reads], start[initial_reads])
     last_lasting = np.maximum.accumulate(np.where(must_last, np.arange(len(writes)), -1))
-    previous = np.append(-1, last_lasting[:-1])[: len(writes)]
+    previous = concat(-1, last_lasting[:-1])[: len(writes)]
     has_previous = (previous >= 0) & (key[previous] == key)
     free_from = np.where(has_previous, last_start[previous], initial_until[key])
     if (first_end < free_from).any():

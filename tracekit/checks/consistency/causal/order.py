@@ -36,7 +36,15 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int32, Int64, combine_codes, inverse_permutation, order_by, unique
+from tracekit.base.arrays import (
+    Int32,
+    Int64,
+    combine_codes,
+    concat,
+    inverse_permutation,
+    order_by,
+    unique,
+)
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.causal.past import CausalPast, index_writes
@@ -227,7 +235,7 @@ class Chains:
     def with_chain_edges(self, start: Int32, end: Int32) -> tuple[Int32, Int32]:
         """Adds an edge from each node to the next one of its chain."""
         inner = narrow(np.flatnonzero(self.nodes[1:, CHAIN] == self.nodes[:-1, CHAIN]))
-        return np.append(inner, start), np.append(inner + 1, end)
+        return concat(inner, start), concat(inner + 1, end)
 
     def find_cycle(self, edges: Edges) -> tuple[Int32, Int32]:
         """Advances each chain while the predecessors of its next node are done.
@@ -382,8 +390,8 @@ class CausalOrder:
         write, source, _ = self.conflicts[0].T
         if (source < 0).any():
             return False
-        start = np.append(self.edges.start, write)
-        end = np.append(self.edges.end, source)
+        start = concat(self.edges.start, write)
+        end = concat(self.edges.end, source)
         return (
             topological_order(*self.chains.with_chain_edges(start, end), self.chains.as_recorded)
             is not None

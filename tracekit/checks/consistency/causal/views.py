@@ -32,7 +32,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int32
+from tracekit.base.arrays import Int32, concat
 from tracekit.checks.consistency.causal.order import ALL, SOURCE, Chains, Edges, lists
 from tracekit.checks.consistency.causal.saturation import Saturated, all_edges
 from tracekit.checks.consistency.digraph import narrow, topological_order
@@ -93,8 +93,8 @@ class Views:
         conflicts = forced[forced[:, 1] >= 0]
 
         def has_cycle(size: int) -> bool:
-            start = np.append(given.start, conflicts[:size, 0])
-            end = np.append(given.end, conflicts[:size, 1])
+            start = concat(given.start, conflicts[:size, 0])
+            end = concat(given.end, conflicts[:size, 1])
             tails, heads = chains.with_chain_edges(start, end)
             return topological_order(tails, heads, np.arange(len(chains.nodes))) is None
 

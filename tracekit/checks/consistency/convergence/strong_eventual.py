@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
@@ -34,7 +34,7 @@ def _fingerprints(replicas: Replicas) -> Int64:
     drawn = splitmix64(int(replicas.update.max(initial=0)) + 1)
     added = np.zeros(len(replicas.rows), np.int64)
     added[replicas.deliveries.at] = drawn[replicas.deliveries.update]
-    total = np.append(0, np.cumsum(added))
+    total = concat(0, np.cumsum(added))
     since_reset: Int64 = total[:-1] - total[replicas.incarnation]
     return since_reset
 

@@ -23,6 +23,7 @@ from tracekit.base.arrays import (
     Bool,
     Bytes,
     Int64,
+    concat,
     factorize,
     inverse_permutation,
     order_by,
@@ -96,7 +97,7 @@ def _spell_strings(subhistories: Subhistories) -> _Strings:
     values = subhistories.actions.values
     assert isinstance(values, Values), "appends are guarded assignments"
     text, offsets = values.encoded
-    value = np.append(_value(subhistories), subhistories.initial)
+    value = concat(_value(subhistories), subhistories.initial)
     is_nil = value == ABSENT
     offset = offsets[value] + 1  # The quotes are left out.
     size = np.where(is_nil, 0, offsets[value + 1] - 1 - offset)
@@ -224,7 +225,7 @@ def _table(subhistories: Subhistories, strings: _Strings) -> tuple[Int64, Int64,
     first_groups = keys * layout.KINDS
     entry = np.insert(entry, (np.cumsum(sizes) - sizes)[first_groups], -1)
     sizes[first_groups] += 1
-    bounds = np.append(0, np.cumsum(sizes))
+    bounds = concat(0, np.cumsum(sizes))
     initial_rows = bounds[first_groups]
 
     string = entry.copy()

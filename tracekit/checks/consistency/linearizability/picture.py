@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.arrays import Int64, concat, isin, order_by
 from tracekit.checks.consistency.findings import MAX_CERTIFIED
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.subhistories import (
@@ -52,7 +52,7 @@ def operations_around(
     times = _points(part, order, until)
     points = dict(zip(order.tolist(), times, strict=True))
 
-    with_culprit = np.append(begun, culprit)
+    with_culprit = concat(begun, culprit)
     by_start = with_culprit[order_by(actions.start[with_culprit])]
     shown = _choose_shown(part, by_start, culprit, order)
     place = {entry: int(np.argmax(by_start == entry)) for entry in shown}
@@ -153,11 +153,9 @@ def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
     end = np.minimum(actions.end[order], until)
     earliest = np.maximum.accumulate(np.where(start == BEGINNING, end, start))
     latest = np.maximum(np.minimum.accumulate(end[::-1])[::-1], earliest)
-    first = np.flatnonzero(np.append(True, (np.diff(earliest) != 0) | (np.diff(latest) != 0)))
-    sharing = np.repeat(
-        np.diff(np.append(first, len(order))), np.diff(np.append(first, len(order)))
-    )
-    turn = np.arange(len(order)) - np.repeat(first, np.diff(np.append(first, len(order)))) + 1
+    first = np.flatnonzero(concat(True, (np.diff(earliest) != 0) | (np.diff(latest) != 0)))
+    sharing = np.repeat(np.diff(concat(first, len(order))), np.diff(concat(first, len(order))))
+    turn = np.arange(len(order)) - np.repeat(first, np.diff(concat(first, len(order)))) + 1
     points = earliest + ((latest - earliest) * (turn / (sharing + 1))).astype(np.int64)
     rising: list[int] = np.minimum(np.maximum.accumulate(points), latest).tolist()
     return rising

@@ -37,7 +37,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.findings import Broken, Findings, keeps_orders
 from tracekit.checks.consistency.history import BEFORE, READS_FROM, Tie
@@ -155,7 +155,7 @@ def clusters_of(subhistories: Subhistories) -> Clusters:
     write_of_value = np.full(value_count, -1, np.int32)
     write_of_value[value[writes]] = np.arange(len(writes), dtype=np.int32)
     cluster = write_of_value[value].astype(np.int64)
-    on_wrong_key = np.flatnonzero((cluster >= 0) & (np.append(key[writes], -1)[cluster] != key))
+    on_wrong_key = np.flatnonzero((cluster >= 0) & (concat(key[writes], -1)[cluster] != key))
     if len(on_wrong_key):
         written = key[writes] * value_count + value[writes]
         wanted = key[on_wrong_key] * value_count + value[on_wrong_key]
@@ -282,7 +282,7 @@ def _has_order(subhistories: Subhistories, skew: int) -> bool:
 
     # No order helps a read that has no write, or that precedes it in time or in program order.
     writer = clusters.writer[cluster]
-    ends_before_write = (writer >= 0) & (end < np.append(start, INITIAL_WRITE_TIME)[writer])
+    ends_before_write = (writer >= 0) & (end < concat(start, INITIAL_WRITE_TIME)[writer])
     write_follows_read = clusters.writes[later[in_one_cluster]]
     if (cluster < 0).any() or ends_before_write.any() or write_follows_read.any():
         return False

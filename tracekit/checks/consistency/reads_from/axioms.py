@@ -12,7 +12,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, concat, order_by
 from tracekit.checks.consistency.reads_from.candidates import Problem, find_possible_order
 from tracekit.checks.consistency.reads_from.formula import FALSE, TRUE, Formula
 from tracekit.history.sessions import INITIAL
@@ -66,7 +66,7 @@ class Encoding:
             return formula.add_relation(self.certain, self.certain)
 
         possible = find_possible_order(problem, self.certain, formula.budget)
-        is_write = np.append(problem.sessions.write, False)
+        is_write = concat(problem.sessions.write, False)
         past = formula.add_relation(self.certain, possible & is_write)
         known = past[:, is_write]
         edges = [(tail, head) for head, tails in problem.predecessors.items() for tail in tails]
@@ -120,7 +120,7 @@ def _add_views(encoding: Encoding, causal_order: Int32 | None = None) -> None:
     """Each session has its own order of all writes and its reads."""
     problem = encoding.problem
     for reads in _group_reads(encoding, problem.sessions.session):
-        members = np.append(problem.writes, reads)
+        members = concat(problem.writes, reads)
         view = encoding.add_total_order(members, encoding.certain)
         if causal_order is not None:
             encoding.formula.imply(causal_order[members], then=view[members])

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, concat, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.causal.order import Chains, Edges
 from tracekit.checks.consistency.digraph import topological_order
@@ -99,8 +99,8 @@ def _list_candidates(history: SessionHistory) -> dict[int, Int64]:
         is_earlier = invoked[matching] < completed[read]
         earlier = matching[is_earlier][::-1]
         if sessions.value[read] in sessions.initial:
-            earlier = np.append(earlier, INITIAL)
-        candidates[read] = np.append(earlier, matching[~is_earlier])
+            earlier = concat(earlier, INITIAL)
+        candidates[read] = concat(earlier, matching[~is_earlier])
     return candidates
 
 

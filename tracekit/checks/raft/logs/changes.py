@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin
 from tracekit.checks.raft.logs.recording import MAX_INDEX, Recording, cap
 from tracekit.kernels.replication.raft import (
     ANY,
@@ -71,8 +71,8 @@ def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64]:
     if keeps_later.any():
         is_covered = start[at] <= raft.running_max(snapshot)[at]
         first_entry = np.where(counts > 0, begin, -1)
-        term = np.append(entries[0], -1)[first_entry]
-        command = np.append(entries[1], -1)[first_entry]
+        term = concat(entries[0], -1)[first_entry]
+        command = concat(entries[1], -1)[first_entry]
         slot = combine_codes(raft.sections.of(at), start[at])
         is_again = _may_repeat(slot, term, is_covered)
         is_again &= _may_repeat(combine_codes(slot, term), command, is_covered)

@@ -27,7 +27,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, concat, isin
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.logs.trust import TrustedLogs
 from tracekit.checks.raft.observed import PastOfSteps
@@ -148,7 +148,7 @@ class Logs(TrustedLogs):
 
         # If changes are recorded late, the commit index refers to the log after the next one.
         if self.lag:
-            next_change = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
+            next_change = concat(self.changes.at, -1)[np.cumsum(self.changed)]
             has_next = (next_change >= 0) & (raft.process[next_change] == raft.process)
             log = np.where(has_next, log[next_change], -1)
             floor = floor[next_change]

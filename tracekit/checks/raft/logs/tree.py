@@ -33,7 +33,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize
 from tracekit.base.immutable import immutable
 from tracekit.base.packed import Expanding, in_runs
 from tracekit.checks.raft.logs.changes import read_changes
@@ -129,8 +129,8 @@ class EntryTree:
         self.loops = kernels("replication.raft", work=raft.sections.work)
         at, self.spans, entries, self.configurations = read_changes(self.recording)
         self.nodes, states = self._build_tree(at, self.spans, entries)
-        self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
-        self._terms = np.append(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
+        self._indexes = concat(self.nodes[:, DEPTH], -1).astype(raft.narrow)
+        self._terms = concat(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
         log = np.full(len(raft.rows), -1, raft.narrow)
         floor = np.ones(len(raft.rows), raft.narrow)
         self.changed = np.zeros(len(raft.rows), np.bool_)
@@ -263,7 +263,7 @@ class EntryTree:
         capacity = 1 + len(entries) + 3 * len(changes)
         nodes = np.empty((capacity, 7), np.int64)
         states = np.empty((len(changes), 5), np.int64)
-        starts = np.append(np.flatnonzero(np.diff(self.raft.process[at], prepend=-1)), len(at))
+        starts = concat(np.flatnonzero(np.diff(self.raft.process[at], prepend=-1)), len(at))
         groups = _divide_by_group(np.searchsorted(at, self.raft.sections.bounds), starts, changes)
         while True:
             table = np.full(groups[-1, 1], -1)
@@ -289,7 +289,7 @@ class EntryTree:
 
 def _divide_by_group(bounds: Int64, starts: Int64, changes: Int64) -> Int64:
     """The `groups` that ``log_tree`` takes. `bounds` says where each group's changes begin."""
-    most_nodes = 1 + np.diff(np.append(0, np.cumsum(changes[:, ENTRIES] + 3))[bounds])
+    most_nodes = 1 + np.diff(concat(0, np.cumsum(changes[:, ENTRIES] + 3))[bounds])
     # Each group's hash table has a power of two of slots, and stays less than half full.
     slots = [1 << (2 * nodes).bit_length() for nodes in most_nodes.tolist()]
     return np.stack([np.searchsorted(starts, bounds), np.cumsum([0, *slots])], axis=1)

@@ -29,7 +29,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.base.arrays import Bool, Int64, concat, factorize
 from tracekit.base.packed import packed_property
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.raft.logs.recording import MAX_INDEX
@@ -104,9 +104,9 @@ class TrustedLogs(EntryTree):
         """
         may_omit_receipts = self.recording.receipts_unrecorded_from <= len(self.log)
         may_go_on = may_omit_receipts | self.raft.assumed_whole.may_end_early
-        is_last = np.append(self.raft.first[1:], True)
+        is_last = concat(self.raft.first[1:], True)
         stale = np.where(
-            is_last, may_go_on[self.raft.process], np.append(self.recording.stale[1:], True)
+            is_last, may_go_on[self.raft.process], concat(self.recording.stale[1:], True)
         )
         settled: Bool = (self._next_confirmation > 0) | (
             (self._next_confirmation == 0) & self.recording.records & ~stale

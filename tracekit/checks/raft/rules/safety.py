@@ -35,7 +35,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, concat
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.checks.raft.commands import Commands, applied_commands, doubt_misplaced_commands
@@ -211,7 +211,7 @@ def _are_steps_of_one_commit(raft: Raft, commits: Commits) -> Bool:
     is_old = logs.term_of(commits.entry) < commits.term
     # The entry of its own term cannot be one that it appended in between.
     is_same_log = np.diff(logs.log[commits.at]) == 0
-    are_steps: Bool = is_old & np.append(is_followed & is_same_log, False)
+    are_steps: Bool = is_old & concat(is_followed & is_same_log, False)
     return are_steps
 
 

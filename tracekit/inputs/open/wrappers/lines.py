@@ -10,7 +10,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.inputs.open.encodings import valid_utf8
 from tracekit.inputs.parse.regex.captures import extract_groups
@@ -106,7 +106,7 @@ def join_pieces(lines: UnwrappedLines, fields: Fields) -> UnwrappedLines:
     continues = numbers_of(fields["partial"].is_valid())[order]
     ends_stream = np.diff(streams[order], append=-1) != 0
     ends = np.flatnonzero(~continues | ends_stream)
-    bounds = np.append(0, ends + 1)
+    bounds = concat(0, ends + 1)
 
     texts = _join_texts(pa.LargeListArray.from_arrays(bounds, lines.texts.take(order)))
     if "ordinal" in fields:

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int8, Int64, factorize
+from tracekit.base.arrays import Int8, Int64, concat, factorize
 from tracekit.base.arrow_functions import cast, dictionary_encode, from_integers
 from tracekit.base.threads import parallel_map
 from tracekit.base.words import as_int
@@ -164,8 +164,8 @@ def _convert(source: Source, spans: Int64) -> tuple[Int8, Int64, pa.Array]:
         source = source._replace(work=FEW_BYTES)
     kinds, codes, distinct = _convert_rest(source, rest)
     if len(distinct) > 1:
-        number += np.append([0, 0], codes).take(which)
-    return np.append(np.array([NULL, INTEGER], np.int8), kinds).take(which), number, distinct
+        number += concat([0, 0], codes).take(which)
+    return concat(np.array([NULL, INTEGER], np.int8), kinds).take(which), number, distinct
 
 
 def _convert_rest(source: Source, spans: Int64) -> tuple[Int8, Int64, pa.Array]:

@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.arrays import Bool, Int64, concat, unique
 from tracekit.base.nesting import MAX_DEPTH, quote_deep_members, too_deep
 from tracekit.base.threads import parallel_map
 from tracekit.inputs.parse.json.cells import Cells, Members, unescape
@@ -58,7 +58,7 @@ def extract(records: pa.Array, routes: Sequence[Route], guarded: Collection[str]
 
     # A batch holds whole records, and about `BATCH_BYTES` bytes.
     cuts = np.searchsorted(offsets, np.arange(offsets[0] + BATCH_BYTES, offsets[-1], BATCH_BYTES))
-    bounds = [0, *unique(np.append(cuts, len(records))).tolist()]
+    bounds = [0, *unique(concat(cuts, len(records))).tolist()]
     batches = [records[start:end] for start, end in pairwise(bounds)]
     parts = parallel_map(partial(_extract_batch, routes, guarded, size), batches)
 
@@ -163,7 +163,7 @@ class _Node:
             return self._child(step, partial(self._members.column, step.name)).follow(rest)
 
         is_list, lengths, elements = self._elements
-        offsets = np.append(0, np.cumsum(lengths))
+        offsets = concat(0, np.cumsum(lengths))
         if step.place == COUNT:
             if rest:
                 return _nulls(len(lengths))

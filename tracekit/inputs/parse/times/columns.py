@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.times.dates import UNITS, nanoseconds, resolution, zones_of
@@ -128,7 +128,7 @@ def _convert(written: Values, unit: str, zone: int | None) -> Times:
     times = nanoseconds(written, unit, zone)
     ns = Values(written.codes, times.fill_null(0))
     if times.null_count:
-        ns = ns.only(np.append(numbers_of(times.is_valid()), False)[written.codes])
+        ns = ns.only(concat(numbers_of(times.is_valid()), False)[written.codes])
     return Times(ns, unit, resolution(written, unit), zones_of(written, unit))
 
 

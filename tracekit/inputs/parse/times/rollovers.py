@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, concat, order_by
 from tracekit.order.precedence.evidence import Codes, find_seams
 
 HOUR = 3600 * 10**9
@@ -82,7 +82,7 @@ def unwrap(times: Int64, process: Codes, period: int) -> Int64:
     # Once the clock has turned, a long step forward leads to a line from before the last turn.
     has_turned = np.cumsum(turns > 0) > 0
     turns[has_turned & (steps > period * 3 // 4)] = -1
-    shifts = np.append(0, np.cumsum(turns)) * period
+    shifts = concat(0, np.cumsum(turns)) * period
 
     is_jump = np.abs(steps + turns * period) > period // 1000
     seams = np.flatnonzero(find_seams(process)[1:] & is_jump) + 1
@@ -244,13 +244,13 @@ def possible_steps_back(first: Int64, last: Int64, process: Codes, *, local: boo
         return None
 
     # Other processes may have lines between the two. The step is where the time falls most.
-    falls = np.append(0, first[:-1] - first[1:])
+    falls = concat(0, first[:-1] - first[1:])
     rows = set()
     for begin, end in zip(earlier[backward] + 1, later[backward] + 1, strict=True):
         rows.add(begin + int(falls[begin:end].argmax()))
 
     if local:
-        drops = np.append(0, first[:-1] - last[1:])
+        drops = concat(0, first[:-1] - last[1:])
         long_drops = np.flatnonzero(drops > LONG_STEP)[: MAX_STEPS + 1].tolist()
         rows |= {row for row in long_drops if _is_clock_change(first, row - 1)}
     return np.array(sorted(rows), np.int64)

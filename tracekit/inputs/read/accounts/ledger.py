@@ -40,7 +40,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
@@ -215,7 +215,7 @@ class Ledger(Rejects):
 
         # Records share lines, so count pieces of text instead. The odd pieces are the records. The
         # even ones lie between them, and count only if they hold something unexpected.
-        starts = np.append(0, ranges.reshape(-1))
+        starts = concat(0, ranges.reshape(-1))
         pieces = slices(self.data, starts)
         counted = np.ones(len(starts), np.bool_)
         counted[::2] = ~numbers_of(match_regex(pieces.take(np.arange(0, len(starts), 2)), between))

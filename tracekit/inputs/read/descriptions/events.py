@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by
 from tracekit.base.words import shorten
 from tracekit.english.absence import PRINTED_NIL
 from tracekit.english.outcomes import Meaning
@@ -329,7 +329,7 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
             values = with_strings(values, pc.if_else(is_nil, NULL, values.distinct))
         return values, "a value"
     if column in AS_WRITTEN:
-        is_vector = np.append(are_vectors(values.distinct), False)[values.codes]
+        is_vector = concat(are_vectors(values.distinct), False)[values.codes]
         return values.only(is_vector), "a vector clock"
     if column == "raft.vote":
         return _without_brackets(values), "a name"

@@ -13,7 +13,7 @@ from functools import cached_property
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
@@ -63,12 +63,12 @@ class Headers:
         log = self.log
         headers = np.flatnonzero(self.owners.present)
         # A line may be a header too. It then counts as a header first.
-        all_rows = np.append(headers, rows)
+        all_rows = concat(headers, rows)
         order = order_by(all_rows)
         of_headers, of_events = np.split(inverse_permutation(order), [len(headers)])
         names = scatter([(of_headers, self.owners.take(headers)), (of_events, process)], len(order))
         groups = combine_codes(deduplicate(names).codes + 1, log.writers.codes[all_rows[order]])
-        own = np.append(all_rows[order], -1)[latest(order < len(headers), groups)[of_events]]
+        own = concat(all_rows[order], -1)[latest(order < len(headers), groups)[of_events]]
         origins = np.maximum(own, self._last_shared[rows])
 
         has_origin = origins >= 0
@@ -102,7 +102,7 @@ class Headers:
         _, last_of_each = np.unique(self.owners.codes[newest_first], return_index=True)
         codes = self.values.codes[newest_first]
         last_other = np.flatnonzero(codes != codes[:1])[:1]
-        log.scope.keep += log.numbers[newest_first[np.append(last_of_each, last_other)]].tolist()
+        log.scope.keep += log.numbers[newest_first[concat(last_of_each, last_other)]].tolist()
 
 
 class Fields:

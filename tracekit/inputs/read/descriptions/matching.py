@@ -10,7 +10,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
@@ -110,8 +110,8 @@ class Matcher:
         return replace(
             merge_matches(some, more) if len(more.rows) else some,
             before=some.before if len(some.rows) else more.before,
-            glued=np.append(some.glued, more.glued),
-            damaged=np.append(some.damaged, more.damaged),
+            glued=concat(some.glued, more.glued),
+            damaged=concat(some.damaged, more.damaged),
         )
 
     def _match(self, line: Line, expressions: Expressions) -> Matches:
@@ -338,7 +338,7 @@ def as_matches(line: Line, rows: Int64, groups: Sequence[pa.Array]) -> Matches:
 
 def merge_matches(some: Matches, more: Matches) -> Matches:
     """Returns the matches of one template in two sets of rows."""
-    rows = np.append(some.rows, more.rows)
+    rows = concat(some.rows, more.rows)
     order = np.argsort(rows, kind="stable")
     own, others = np.split(np.argsort(order), [len(some.rows)])
     values = {
@@ -354,7 +354,7 @@ def unquote(values: Values) -> Values:
     text, offsets = bytes_of(values.distinct)
     if (
         not len(text)
-        or not _WRAPPING[text.take(np.append(offsets[:-1], offsets[1:] - 1), mode="clip")].any()
+        or not _WRAPPING[text.take(concat(offsets[:-1], offsets[1:] - 1), mode="clip")].any()
     ):
         return values
     trimmed = pc.utf8_trim_whitespace(values.distinct)

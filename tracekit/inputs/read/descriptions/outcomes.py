@@ -11,7 +11,7 @@ from http import HTTPStatus
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, concat
 from tracekit.base.spelling import split_words
 from tracekit.english.absence import PRINTED_NIL
 from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES
@@ -112,7 +112,7 @@ def _find_data(results: Values, batch: Batch, batches: Sequence[Batch]) -> Bool:
     is_data &= ~matching(distinct, "(?i)^(?:true|false)$")
     is_data[is_number] = not _are_codes(distinct.filter(is_number)[: MAX_CODES + 1].to_pylist())
     is_data |= matching(distinct, PRINTED_NIL)
-    rows: Bool = np.append(is_data, False)[results.codes]
+    rows: Bool = concat(is_data, False)[results.codes]
 
     if batch.clause.verb.constants.get("f") not in (None, *ONLY_ACKNOWLEDGED):
         # The model checks the result of such a call, unless an error takes its place.

@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Int64, concat, order_by, unique
 from tracekit.inputs.open.escape_codes import IN_JSON
 from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse.columns import collector_paused
@@ -213,7 +213,7 @@ def _with_run_bounds(traces: Sequence[Trace], log: DescribedLog, runs: Int64) ->
     """Tells each run which of the log's lines are its own."""
     numbers = [*(trace.run.other[UNLINKED]["run"] for trace in traces), int(runs.max()) + 1]
     firsts = np.searchsorted(np.maximum.accumulate(runs), np.arange(numbers[-1] + 1))
-    starts = np.append(log.numbers, log.numbers[-1] + 1)[firsts].tolist()
+    starts = concat(log.numbers, log.numbers[-1] + 1)[firsts].tolist()
     bounded = []
     for trace, (own, following) in zip(traces, pairwise(numbers), strict=True):
         bounds = tuple(starts[own : following + 1])
@@ -284,7 +284,7 @@ def split_runs(
     doubtful: rows that may be events. Their runs count even if they have no others.
     """
     numbers = runs[events.rows]
-    counted = numbers if doubtful is None else np.append(numbers, runs[doubtful])
+    counted = numbers if doubtful is None else concat(numbers, runs[doubtful])
     if not counted.any():
         yield 0, events
         return

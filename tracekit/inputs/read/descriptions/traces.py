@@ -10,6 +10,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import concat
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.times.columns import Times
 from tracekit.inputs.parse.values import Values
@@ -126,7 +127,7 @@ def _pop_entries(columns: dict[str, Values]) -> dict[str, pa.Array]:
     commands = columns.pop(ENTRY_COMMAND, absent)
 
     def as_lists(values: Values, item_type: pa.DataType) -> pa.Array:
-        bounds = np.append(0, np.cumsum(values.present))
+        bounds = concat(0, np.cumsum(values.present))
         items = values.texts().drop_null().cast(item_type)
         return pa.ListArray.from_arrays(bounds, items, mask=pa.array(~has_entry))
 

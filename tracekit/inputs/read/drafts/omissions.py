@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, concat
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.parse.numbers import without_separators
 from tracekit.inputs.parse.values import Values
@@ -365,7 +365,7 @@ class Omissions:
         return self._padded(self.parts[0].log.meant(*meanings))
 
     def _padded(self, rows: Bool) -> Bool:
-        return np.append(rows, self.padding)
+        return concat(rows, self.padding)
 
     def _matching(self, rows: Bool, expression: str) -> Bool:
         matches = rows.copy()

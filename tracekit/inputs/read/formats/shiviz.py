@@ -23,7 +23,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.statements import Assumed
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
@@ -370,7 +370,7 @@ def skip_unmatched_lines(
 ) -> None:
     """Records as skipped the non-blank lines that no match touches."""
     starts = np.concatenate([[begin], feeds[(feeds >= begin) & (feeds < end)] + 1])
-    ends = np.append(starts[1:] - 1, end)
+    ends = concat(starts[1:] - 1, end)
     matched = matched[matched[:, 1] > matched[:, 0]]
 
     # Each match adds 1 at its first line and -1 after its last, so the running sum counts the

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import first_line
 from tracekit.inputs.parse.lines import joined_lines
@@ -169,7 +169,7 @@ def with_content(columns: Mapping[str, Values]) -> Bool:
             content |= values.present
         elif target == "name" and values.is_text:
             ours = numbers_of(pc.match_substring_regex(values.distinct, r"^[a-z_]+\.[a-z_]+$"))
-            content |= np.append(ours, False)[values.codes]
+            content |= concat(ours, False)[values.codes]
     return content
 
 

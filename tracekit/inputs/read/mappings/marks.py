@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, order_by, unique
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read import authors
 from tracekit.inputs.read.language.mapping import MARK, RECOVERY, RETRY, SERVER, MappingFile
@@ -102,7 +102,7 @@ def _nearest_server(server: Int64, log: Int64, line: Int64, time: Int64) -> Int6
     above, below = authors.neighbours(server >= 0, log[order])
     is_below_nearer = (below >= 0) & (np.abs(time[below] - time) < np.abs(time - time[above]))
     nearest = np.where(is_below_nearer | (above < 0), below, above)
-    return np.append(server, -1)[nearest][np.argsort(order)]
+    return concat(server, -1)[nearest][np.argsort(order)]
 
 
 def drop_redundant_marks(marks: LogTable, own: OwnLines) -> LogTable:
@@ -128,7 +128,7 @@ def _was_serving(marks: LogTable, server: Int64, own: OwnLines) -> Bool:
     is_serving = verb.among(("serving", RECOVERY))
     is_not_serving = verb.among(("not-serving", "started", "stopping", "fatal"))
     latest, _ = authors.neighbours(is_serving | is_not_serving, owner[order])
-    serves_after = np.append(is_serving, False)[latest]
+    serves_after = concat(is_serving, False)[latest]
     has_predecessor = np.diff(owner[order], prepend=-1) == 0
     served_before: Bool = np.roll(serves_after, 1) & has_predecessor
     return served_before[np.argsort(order)]
@@ -142,7 +142,7 @@ def insert_marks(rows: LogTable, marks: LogTable, own: OwnLines) -> LogTable:
     by_time = order_by(server, own.time_of(table.lines), table.lines * own.direction)
     above, below = authors.neighbours(~is_mark[by_time], server[by_time])
     beside = np.where(above >= 0, above, below)
-    position = np.append(by_time, len(by_time))[beside]
+    position = concat(by_time, len(by_time))[beside]
     return table.take(by_time[order_by(position)])
 
 
@@ -163,6 +163,6 @@ def _stack(upper: LogTable, lower: LogTable) -> LogTable:
         upper_values = upper.column(name).spread(is_upper)
         columns[name] = upper_values.or_else(lower.column(name).spread(~is_upper))
     texts = pa.concat_arrays([upper.texts, lower.texts.cast(upper.texts.type)])
-    table = LogTable(np.append(upper.lines, lower.lines), texts, columns, upper.needs)
+    table = LogTable(concat(upper.lines, lower.lines), texts, columns, upper.needs)
     table.comparisons = upper.comparisons
     return table

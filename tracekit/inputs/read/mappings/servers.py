@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, unique
 from tracekit.base.statements import Assumed
 from tracekit.english.grammar import PROSE
 from tracekit.errors import ErrorKind, TracekitError
@@ -252,7 +252,7 @@ class Servers:
             alive[after_longest_pause:start] = False
         alive &= ~precedes_start | (time[below] - time > BOOT_NS)
 
-        is_last_sign = alive & ~np.append(alive[1:], False)
+        is_last_sign = alive & ~concat(alive[1:], False)
         self._keep((~runs & ~boots) | is_last_sign)
 
     def _reread(self, reading: int) -> Trace:
@@ -371,7 +371,7 @@ class Servers:
         texts = Values.of_texts(self.table.texts).codes
         says = meaning.present & ~meaning.among((RUNS,))
         copies = np.bincount(texts)
-        bounds = np.append(np.flatnonzero(np.diff(self.piece, prepend=-1)), len(server)).tolist()
+        bounds = concat(np.flatnonzero(np.diff(self.piece, prepend=-1)), len(server)).tolist()
         for rows in (slice(start, end) for start, end in pairwise(bounds) if server[start] < 0):
             own, counts = np.unique(texts[rows][says[rows]], return_counts=True)
             if (copies[own] > counts).all():

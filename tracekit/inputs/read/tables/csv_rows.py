@@ -15,7 +15,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.csv
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_stream
 from tracekit.inputs.open.pieces import Piece, Text
@@ -175,7 +175,7 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
         source: the file's name for that.
     """
     above = header.line if piece.number == 0 else 0
-    start = int(np.append(piece.feeds[above - 1 : above] + 1, len(piece.data))[0]) if above else 0
+    start = int(concat(piece.feeds[above - 1 : above] + 1, len(piece.data))[0]) if above else 0
     if header.padded:
         piece = _without_padding(piece, start, header.delimiter)
     try:
@@ -211,7 +211,7 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
         table, lines, further = (
             table.filter(~dropped),
             lines[~dropped],
-            np.append(further, lines[headers]),
+            concat(further, lines[headers]),
         )
     return table, lines, OddLines(listed, further, _with_texts(piece, swallowed), empty)
 

@@ -296,7 +296,7 @@ def test_compiled_scanning_is_interpreted_scanning(data: bytes, as_json: bool) -
         maps = np.zeros((5, 20), np.int64)
         spans = np.zeros((62, 20, 2), np.int64)
         words = Source(data, 0, work, str).words
-        ends = np.append(offsets_of(b"\n", data), len(data))
+        ends = np.r_[offsets_of(b"\n", data), len(data)]
         used = kernel.scan(text, words, ends, int(as_json), 1, stack, keys, maps, spans, state)
         found.append((used, keys, state, maps, spans))
     for interpreted, compiled in zip(*found, strict=True):

@@ -7,7 +7,7 @@ import numpy as np
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.analysis.parts.splitters.raft import forgotten
 from tracekit.analysis.parts.splitters.raft.handover import Handover, rank_from_top
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.checks.raft.hearsay import known_leaders
 from tracekit.checks.raft.state import CANDIDATE, Leaders
 from tracekit.checks.raft.votes import REQUEST, RESPONSE, votes_in_responses
@@ -90,11 +90,11 @@ def _hand_on_votes(handover: Handover) -> None:
     changes |= handover.changes(raft.vote)
     changes &= raft.term >= 0
     states = np.flatnonzero(first_of_each(changes, raft.process, raft.term, raft.role, raft.vote))
-    at = np.append(votes.at, states)
-    who = np.append(votes.voter, raft.process[states])
-    term = np.append(votes.term, raft.term[states])
+    at = concat(votes.at, states)
+    who = concat(votes.voter, raft.process[states])
+    term = concat(votes.term, raft.term[states])
     handover.keep(at[rank_from_top(term, who) < _terms(handover)])
-    is_vote = np.append(votes.at >= 0, raft.campaigns[states])
+    is_vote = concat(votes.at >= 0, raft.campaigns[states])
     handover.doubt_forgotten(
         forgotten.VOTE, at[is_vote & (term < _floors(handover, who, term, at)[who])]
     )

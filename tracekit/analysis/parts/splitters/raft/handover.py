@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window
-from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.view import Raft
 from tracekit.trace.schema import Kind
@@ -94,7 +94,7 @@ class Handover:
         """
         at = self.last if at is None else at
         among = np.flatnonzero(events)
-        positions = np.append(among, -1)[np.searchsorted(among, at, side="right") - 1]
+        positions = concat(among, -1)[np.searchsorted(among, at, side="right") - 1]
         latest: Int64 = positions[
             (positions >= 0) & (self.raft.process[positions] == self.raft.process[at])
         ]

@@ -22,7 +22,7 @@ from tracekit.analysis.parts.splitters.raft.forgotten import (
     SNAPSHOTS,
 )
 from tracekit.analysis.parts.splitters.raft.handover import Handover
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.kernels.replication.raft import LOG_FROM, ROOT, SNAPSHOT
@@ -299,7 +299,7 @@ class LogEnds:
         old = known[~handover.new[known.at]].by("term")
         new = known[handover.new[known.at]]
         index = logs.index_of(new.entry)
-        reached = np.append(np.int64(0), np.maximum.accumulate(logs.index_of(old.entry)))
+        reached = concat(np.int64(0), np.maximum.accumulate(logs.index_of(old.entry)))
         is_news = index > reached[np.searchsorted(old.term, new.term, side="right")]
         unchecked = new.term < leaders_known_from(handover, leaders)
         for at, term in zip(leaders.at.tolist(), leaders.term.tolist(), strict=True):
@@ -373,7 +373,7 @@ class LogEnds:
         written = logs.all.per("index", "term")
         committed = logs.committed_entries.per("index")
         mismatches = written.where(written.differ("command", "previous_term")).facts.index
-        conflicts = np.append(
+        conflicts = concat(
             mismatches, committed.where(committed.differ("term", "command")).facts.index
         )
         if len(conflicts) and self.top > self.entries and not handover.window.final:

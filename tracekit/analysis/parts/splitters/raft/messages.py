@@ -10,7 +10,7 @@ import numpy as np
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.analysis.parts.splitters.raft import forgotten
 from tracekit.analysis.parts.splitters.raft.handover import Handover, rank_from_top
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, unique
 from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, ServerStates
 from tracekit.trace.schema import Kind
 
@@ -89,7 +89,7 @@ def _keep_news(handover: Handover, positions: Int64) -> None:
     receives = positions[order.receives]
     begins = np.diff(raft.process[receives], prepend=-1) != 0
     for process in unique(raft.process[handover.known_by]).tolist():
-        counts = np.append(0, np.cumsum(handover.known_by[starts[process] : starts[process + 1]]))
+        counts = concat(0, np.cumsum(handover.known_by[starts[process] : starts[process + 1]]))
         heard = counts[order.vectors[:, process]]
         is_news = np.where(begins, heard, np.diff(heard, prepend=0)) > 0
         handover.keep(receives[is_news & (raft.process[receives] != process)])
@@ -119,7 +119,7 @@ def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, position
     # The send may be in another window. A client that records no sends is no such case.
     orphans = positions[messages.orphans]
     sends = raft.shows_in_run(lambda view: view.kind(Kind.SEND))
-    may_have_send = np.append(sends, sends.any())[raft.peer[orphans]]
+    may_have_send = concat(sends, sends.any())[raft.peer[orphans]]
 
     # The first entries that arrive in a message show that those of earlier windows arrived without
     # a record.
@@ -132,7 +132,7 @@ def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, position
         may_have_send |= appends[orphans]
     orphans = orphans[may_have_send]
     cycles = positions[raft.execution.happens_before.unordered]
-    handover.doubt(forgotten.SEND, np.append(orphans, cycles))
+    handover.doubt(forgotten.SEND, concat(orphans, cycles))
 
 
 def _doubt_recorder_order(handover: Handover) -> None:

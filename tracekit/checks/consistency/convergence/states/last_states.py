@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.convergence.final_reads import DECLARE_SETTLE, find_writes
@@ -65,10 +65,10 @@ def find_last_states(replicas: Replicas) -> LastStates:
     order = np.lexsort((at, key))
     at = at[order]
     key = key[order]
-    is_first = np.append(True, (np.diff(key) != 0) | (np.diff(replicas.process[at]) != 0))
-    is_respelled = np.append(True, np.diff(replicas.spelling[at]) != 0)
+    is_first = concat(True, (np.diff(key) != 0) | (np.diff(replicas.process[at]) != 0))
+    is_respelled = concat(True, np.diff(replicas.spelling[at]) != 0)
     run_start = np.maximum.accumulate(np.where(is_first | is_respelled, np.arange(len(at)), 0))
-    ends = np.flatnonzero(np.append(is_first[1:], True))
+    ends = np.flatnonzero(concat(is_first[1:], True))
 
     last = LastStates(at[ends], key[ends], replicas.spelling[at[ends]], ends, ends)
     is_unlike = _in_differing_keys(last)

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.convergence.printed_values import FLAT, Value, parse_value
 from tracekit.checks.consistency.convergence.states.differences import (
@@ -86,7 +86,7 @@ class Replicas(Timeline):
         codes = self.values(name)
         if column is None or column.texts is None:
             return codes
-        return np.append(_unify_orders(column.texts), -1)[codes]
+        return concat(_unify_orders(column.texts), -1)[codes]
 
     def meanings(self, at: Int64) -> Int64:
         """Codes of some states, equal for equal values.

@@ -15,7 +15,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.convergence.final_reads import SETTLE, find_writes
 from tracekit.checks.consistency.convergence.states.replicas import RESET, Replicas
@@ -141,7 +141,7 @@ class Settling:
 
         # A change happened after the record before it, and before the record that shows it.
         change_seen = self._by_key(last.key, time[last.since])[last.key]
-        change_began = self._by_key(last.key, np.append(time, LONG_AGO)[last.before])[last.key]
+        change_began = self._by_key(last.key, concat(time, LONG_AGO)[last.before])[last.key]
         last_write = self._last_write(time, ended=True)[last.key]
         disturbed = np.where(last_write > LONG_AGO, last_write, change_began)
         disturbed = np.maximum(disturbed, time[self._faults].max(initial=LONG_AGO))

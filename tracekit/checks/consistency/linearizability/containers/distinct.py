@@ -15,7 +15,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, isin, order_by
+from tracekit.base.arrays import Bool, concat, isin, order_by
 from tracekit.checks.consistency.findings import Broken, Findings
 from tracekit.checks.consistency.linearizability.containers import bag, priority, queue, sets, stack
 from tracekit.checks.consistency.linearizability.containers.elements import (
@@ -170,6 +170,6 @@ def _broken_without_lost_elements(elements: Elements, scale: int) -> Mapping[int
     Deleting all operations of an element from a linearization leaves a linearization, so these are
     real.
     """
-    lost = np.append(elements.remove < 0, False)[elements.seen]
+    lost = concat(elements.remove < 0, False)[elements.seen]
     rest = elements_of(select_entries(elements.subhistories, ~lost))
     return METHODS[elements.subhistories.history.model.name](rest, scale).broken

@@ -6,7 +6,7 @@ from itertools import permutations
 
 import numpy as np
 
-from tracekit.base.arrays import Int32, Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Int32, Int64, concat, inverse_permutation, order_by, unique
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by
 from tracekit.checks.consistency.history import BEFORE
 from tracekit.checks.consistency.linearizability.containers.elements import (
@@ -121,7 +121,7 @@ def _linearizations(elements: Elements, order: Int32, empty_at: Int32) -> dict[i
     period = np.searchsorted(empty_points, elements.leave[:, 0])
     order = order[order_by(period[order])]
     period = period[order]
-    period_start = np.append(np.int64(0), empty_points)[period]
+    period_start = concat(np.int64(0), empty_points)[period]
 
     # These are indexed by position in the queue.
     enters_at = np.maximum.accumulate(np.maximum(elements.enter[order, 0], period_start))

@@ -6,7 +6,7 @@ import itertools
 
 import numpy as np
 
-from tracekit.base.arrays import Int32, Int64, order_by, unique
+from tracekit.base.arrays import Int32, Int64, concat, order_by, unique
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by
 from tracekit.checks.consistency.history import BEFORE
 from tracekit.checks.consistency.linearizability.containers.elements import (
@@ -83,8 +83,8 @@ def deadlines(elements: Elements, lost: Int64) -> Int32:
     line = elements.line
     popped = np.flatnonzero(elements.remove >= 0)
     empties = elements.empties
-    below = np.append(elements.enter[popped, 1], np.full(len(empties), -1, np.int32))
-    pops: Int64 = np.append(elements.remove[popped], empties)
+    below = concat(elements.enter[popped, 1], np.full(len(empties), -1, np.int32))
+    pops: Int64 = concat(elements.remove[popped], empties)
     demands = np.stack([line.start[pops], line.end[pops], below], axis=1)[order_by(line.end[pops])]
     times = line.never[elements.key[lost]]
     kernels("linearizability.containers", work=4 * len(pops)).stack_deadlines(

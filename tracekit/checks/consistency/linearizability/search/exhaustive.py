@@ -15,7 +15,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Int64, concat, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import installed
 from tracekit.base.threads import parallel_map
@@ -119,9 +119,7 @@ def _search_shards(subhistories: Subhistories, budget: Budget) -> list[_Searched
     """
     ends = np.cumsum(subhistories.sizes)
     total = len(subhistories.key)
-    cuts = unique(
-        np.append(ends[np.searchsorted(ends, np.arange(SHARD, total, SHARD))], (0, total))
-    )
+    cuts = unique(concat(ends[np.searchsorted(ends, np.arange(SHARD, total, SHARD))], (0, total)))
     if len(cuts) <= 2:
         return []
 

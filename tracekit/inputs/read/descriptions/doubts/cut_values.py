@@ -24,7 +24,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, shorten
 from tracekit.english.absence import PRINTED_NIL
@@ -123,7 +123,7 @@ class Tails:
             return ()
         lengths = numbers_of(pc.binary_length(some.behind))
         longer_than_usual = np.flatnonzero(lengths > lengths.min())[: MAX_TAILS // 2]
-        chosen = np.append(longer_than_usual, np.arange(min(len(lengths), MAX_SEARCHED)))
+        chosen = concat(longer_than_usual, np.arange(min(len(lengths), MAX_SEARCHED)))
         repeats = _find_repeating(batch, chosen).tolist()
         tails: list[Tail] = []
         for slot in slots:

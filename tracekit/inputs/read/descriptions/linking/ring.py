@@ -13,7 +13,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Int64, combine_codes, concat, inverse_permutation, order_by, unique
 from tracekit.base.statements import Assumed
 from tracekit.english.absence import find_nobodies
 from tracekit.inputs.parse.values import Values
@@ -111,7 +111,7 @@ def _with_whole_states(trace: Trace) -> Trace:
 
     def carry(values: Values) -> Values:
         sets = is_state & (values.present | leaves)
-        origins: Int64 = np.append(order, -1)[latest(sets[order], groups)]
+        origins: Int64 = concat(order, -1)[latest(sets[order], groups)]
         origins = origins[inverse_permutation(order)]
         return values.take(origins).only(is_state & (origins >= 0))
 

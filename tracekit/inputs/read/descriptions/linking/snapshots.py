@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import concat, order_by
 from tracekit.inputs.parse.numbers import add_exactly, number_array
 from tracekit.inputs.read.mappings.events.channels import (
     CHANNEL_STATE,
@@ -238,7 +238,7 @@ def _channel_ends(steps: Sequence[Step], in_flight: str) -> dict[Channel, Step]:
 
 def _replace_rows(trace: Trace, removed: Sequence[int], steps: Sequence[Step]) -> Trace:
     kept = np.delete(np.arange(len(trace)), removed)
-    rows = np.append(kept, np.array([step.row for step in steps], np.int64))
+    rows = concat(kept, np.array([step.row for step in steps], np.int64))
     joined = trace.select(rows)
     columns = dict(joined.columns)
     for attribute, (column, kind) in COLUMNS.items():
@@ -251,6 +251,6 @@ def _replace_rows(trace: Trace, removed: Sequence[int], steps: Sequence[Step]) -
     is_new[len(kept) :] = [step.name == CHANNEL_STATE for step in steps]
     for clock in {"lamport", "vclock"} & columns.keys():  # A copied clock would not have ticked.
         columns[clock] = columns[clock].replace(valid=columns[clock].filled & ~is_new)
-    kinds = np.append(trace.kind[kept], np.array([step.kind for step in steps], np.int8))
+    kinds = concat(trace.kind[kept], np.array([step.kind for step in steps], np.int8))
     joined = replace(joined, kind=kinds, columns=columns).select(order_by(rows))
     return replace(joined, seq=file_order(joined.process, len(joined.processes)), kept=None)

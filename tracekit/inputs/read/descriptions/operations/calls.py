@@ -11,7 +11,7 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, combine_codes
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat
 from tracekit.english.outcomes import MISSING_KEY, Meaning, sounds_like_failure, split_label
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
@@ -143,7 +143,7 @@ def _split_instant(events: Events) -> Events:
     if not is_instant.any():
         return events
     origins = np.repeat(np.arange(len(is_instant)), 1 + is_instant)
-    is_call = np.append(np.diff(origins) == 0, False)
+    is_call = concat(np.diff(origins) == 0, False)
     is_response = is_instant[origins] & ~is_call
     columns = {name: values.take(origins) for name, values in events.columns.items()}
     columns["kind"] = Values.constant("invoke", len(origins)).only(is_call).or_else(columns["kind"])

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, combine_codes, order_by
+from tracekit.base.arrays import Int64, combine_codes, concat, order_by
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.doubts.placeholders import spells_out
@@ -163,11 +163,11 @@ def _as_events(operations: Mapping[str, Values], events: Events) -> Events:
     has_start |= events.column("start").present | events.column("duration").present
     begun = np.flatnonzero(has_start[first])
 
-    positions = np.append(first[begun], last)
+    positions = concat(first[begun], last)
     order = order_by(positions)
     positions = positions[order]
     is_completion = order >= len(begun)
-    owners = np.append(begun, np.arange(len(last)))[order]
+    owners = concat(begun, np.arange(len(last)))[order]
     outcome = operations["outcome"].take(owners).only(is_completion)
     columns = {
         "process": operations["process"].take(owners),

@@ -17,7 +17,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, combine_codes, isin, unique
+from tracekit.base.arrays import Bool, combine_codes, concat, isin, unique
 from tracekit.inputs.read.descriptions.runs.counters import COMMITTED, STORED, TERM, Counter
 
 FIRST_TERMS = 3
@@ -130,7 +130,7 @@ def _contradicts(before: Counter, now: Counter) -> Bool:
     """Returns which events decide something that the earlier tests have decided differently."""
     before = before.take(np.flatnonzero(before.answer >= 0))
     decisions = combine_codes(
-        np.append(before.question, now.question), np.append(before.answer, now.answer)
+        concat(before.question, now.question), concat(before.answer, now.answer)
     )
     is_known = isin(decisions[len(before) :], decisions[: len(before)])
     return (now.answer >= 0) & isin(now.question, before.question) & ~is_known

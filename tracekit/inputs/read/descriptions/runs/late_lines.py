@@ -17,7 +17,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, order_by, unique
 from tracekit.base.statements import Assumed
 from tracekit.inputs.read.descriptions.events import select
 from tracekit.inputs.read.descriptions.log import DescribedLog, count_within
@@ -120,7 +120,7 @@ class LateLines:
         reigns = combine_codes(run, counter.server, value)
         has_heartbeats = len(unique(reigns[counter.leads])) < counter.leads.sum()
         earlier, current = np.split(
-            combine_codes(np.append(run + 1, run), np.tile(counter.server, 2), np.tile(value, 2)), 2
+            combine_codes(concat(run + 1, run), np.tile(counter.server, 2), np.tile(value, 2)), 2
         )
         has_led = counter.leads & isin(current, earlier[counter.leads])
         is_heartbeat = has_heartbeats & (count_within(reigns) <= MAX_LATE_HEARTBEATS)

@@ -9,7 +9,7 @@ from functools import partial
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, unique
+from tracekit.base.arrays import Int64, concat, unique
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.go_tests import BANNER, BOUNDARY, find_tests
 from tracekit.inputs.parse.values import Values
@@ -66,7 +66,7 @@ class RunnerOutput:
         chosen = "a test has its own servers if terms or indexes start over"
         declare = "--join, if all tests share their servers"
         self._guesses.append(Guess(Assumed.READER, chosen, "assumed", declare))
-        return np.append(1, self.log.numbers[self._first_rows[starts >= Start.REPEATS]])
+        return concat(1, self.log.numbers[self._first_rows[starts >= Start.REPEATS]])
 
     def _skip_shutdowns(self, counters: Iterable[Counter]) -> None:
         """Gives each test what its servers print between ``... Passed`` and the next banner."""
@@ -81,7 +81,7 @@ class RunnerOutput:
             may_be_new[counter.row[is_early]] = True
 
         boundaries = np.flatnonzero(matching(texts, BOUNDARY))
-        is_banner = np.append(matching(texts.take(boundaries), BANNER), False)
+        is_banner = concat(matching(texts.take(boundaries), BANNER), False)
         for number, first in enumerate(self._first_rows[1:].tolist(), 1):
             following = np.searchsorted(boundaries, first)
             if is_banner[following]:

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, order_by
+from tracekit.base.arrays import Bool, concat, order_by
 from tracekit.base.spelling import split_words
 from tracekit.english.outcomes import is_negated_error
 from tracekit.history.models import MODELS
@@ -495,9 +495,7 @@ class _Calls:
         """Converts a column of times to ns, using its own unit or that of the column `like`."""
         column = written_times(self.log.table.column(path), self.log.table)
         times = nanoseconds(column, self.log.units[like or path])
-        return np.append(times.to_numpy(zero_copy_only=False).astype(np.float64), np.nan)[
-            column.codes
-        ]
+        return concat(times.to_numpy(zero_copy_only=False).astype(np.float64), np.nan)[column.codes]
 
     @cached_property
     def statuses(self) -> list[str]:

@@ -18,7 +18,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Bytes, Int64, isin
+from tracekit.base.arrays import Bool, Bytes, Int64, concat, isin
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
@@ -103,7 +103,7 @@ class Accesses:
             raise TracekitError(
                 "TK201", "the history has no transactions", at=str(path), want="a read or a write"
             )
-        first = np.flatnonzero(np.append(True, self.txn[1:] != self.txn[:-1]))
+        first = np.flatnonzero(concat(True, self.txn[1:] != self.txn[:-1]))
         if self.aborted is None:
             aborted = np.zeros(len(first), np.int8)
         else:
@@ -121,7 +121,7 @@ class Accesses:
             ),
             "kind": coded(["ok", "fail"], aborted),
             "f": constant("txn", len(first)),
-            "txn": ListColumn(np.append(first, len(self.txn)), items),
+            "txn": ListColumn(concat(first, len(self.txn)), items),
         }
         if self.line is not None:
             columns |= {"source": constant(path.name, len(first)), "line": Column(self.line[first])}

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, concat, isin
 from tracekit.inputs.read.formats.etcd.marks import EVENTS
 from tracekit.inputs.read.formats.etcd.server_log import Step
 from tracekit.inputs.read.formats.etcd.wal import Wal
@@ -30,7 +30,7 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
     committed = wal.highest(wal.index)
     voted = wal.highest(np.where(wal.value != 0, wal.term, 0))
     appended = np.maximum.accumulate(np.where(wal.type == ENTRY, wal.term, 0))
-    earlier = np.append(-1, np.maximum.accumulate(term)[:-1])
+    earlier = concat(-1, np.maximum.accumulate(term)[:-1])
 
     # A restart, or the first line of a rotated log, may come long after its term began.
     enters = (term > earlier) & (earlier >= 0) & isin(what, ("follower", "candidate"))
@@ -65,5 +65,5 @@ def _while_log_ends_with(wal: Wal, terms: Int64, indexes: Int64, latest: Int64) 
     # searched.
     lowest = np.minimum.accumulate(ends[::-1])[::-1]
     later = np.searchsorted(lowest, terms + 1j * indexes, side="right")
-    positions: Int64 = np.minimum(latest, np.append(changes, len(wal))[later])
+    positions: Int64 = np.minimum(latest, concat(changes, len(wal))[later])
     return positions

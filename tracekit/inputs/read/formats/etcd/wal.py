@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, factorize
+from tracekit.base.arrays import Int64, concat, factorize
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.files import read_binary
@@ -234,7 +234,7 @@ class Wal:
         is_follower = entry & (self.term < self.highest(self.term))
 
         sources = [f"{name}/{segment.path.name}" for segment in self.segments]
-        offsets = np.append(0, np.cumsum(entry))
+        offsets = concat(0, np.cumsum(entry))
         columns: dict[str, AnyColumn] = {
             "process": constant(name, len(self)),
             "kind": constant("internal", len(self)),

@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, factorize, isin, order_by
+from tracekit.base.arrays import Bool, concat, factorize, isin, order_by
 from tracekit.base.nesting import TOO_DEEP, too_deep
 from tracekit.base.statements import Assumed
 from tracekit.base.words import shorten
@@ -232,7 +232,7 @@ def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:
     marked = rejects.unexplained("#_")
     if not len(marked):
         return
-    starts = np.append(maps.lines, len(rejects.status) + 1)
+    starts = concat(maps.lines, len(rejects.status) + 1)
     for line in marked.tolist():
         rejects.ignore(
             range(

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin, union
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin, union
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import coded, constant
@@ -161,7 +161,7 @@ def _history(
     skip(lines[unparsed], "the value is not EDN")
     skip(lines[glued], DAMAGED)
 
-    kept = np.delete(np.arange(len(spans)), np.append(unparsed, glued))
+    kept = np.delete(np.arange(len(spans)), concat(unparsed, glued))
     columns = {
         name: column.take(kept)
         for name, column in columns.items()
@@ -187,7 +187,7 @@ def _history(
     if not scope.is_chunked:
         starts_test = SETUP.search(data, begin, spans[0, 0, 0]) is not None
         trace = with_logger_times(
-            trace, slices(data, np.append(0, feeds + 1)), starts_test=starts_test
+            trace, slices(data, concat(0, feeds + 1)), starts_test=starts_test
         )
 
     ellipses = find_ellipses(rejects, lines)

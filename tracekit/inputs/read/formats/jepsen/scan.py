@@ -19,7 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Int8, Int64
+from tracekit.base.arrays import Int8, Int64, concat
 from tracekit.base.threads import MIN_SLICE, parallel_map, parallel_stream
 from tracekit.history.canonical import json_text
 from tracekit.inputs.open.pieces import Piece, Text
@@ -337,7 +337,7 @@ def _scan_lines(piece: Piece, source: Source, earlier: Sequence[str] = ()) -> _S
 def _scan(piece: Piece, source: Source, earlier: Sequence[str], one_line: bool) -> _Scanned:
     """earlier: the keys that are named before those of this piece."""
     data = piece.data
-    ends = np.append(piece.feeds, len(piece.data))
+    ends = concat(piece.feeds, len(piece.data))
     stack = source.stack
     keys = np.zeros((MAX_KEYS + 1, 5), np.int64)
     state = np.zeros(7, np.int64)

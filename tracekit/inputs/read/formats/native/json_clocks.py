@@ -11,6 +11,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import concat
 from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.json.cells import Cells
@@ -105,7 +106,7 @@ class Clocks:
                 or (value := items.integers()).min(initial=0) < 0
             ):
                 return None
-            offsets = pa.array(np.append(0, np.cumsum(lengths)).astype(np.int32))
+            offsets = pa.array(concat(0, np.cumsum(lengths)).astype(np.int32))
             return pa.ListArray.from_arrays(offsets, pa.array(value), mask=pa.array(~cells.present))
         if cells.kinds != {OBJECT}:
             return None

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, unique
+from tracekit.base.arrays import Int64, concat, unique
 from tracekit.inputs.open.pieces import Piece
 from tracekit.inputs.parse.json.cells import Cells
 from tracekit.inputs.parse.json.records import parse_lines, repeated_keys, split_records
@@ -55,8 +55,8 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
     guarded: the fields that make a line ambiguous if it has two values for one. work: as for
         `kernels`.
     """
-    starts = np.append(0, piece.feeds + 1)
-    ends = np.append(piece.feeds, len(piece.data))
+    starts = concat(0, piece.feeds + 1)
+    ends = concat(piece.feeds, len(piece.data))
     spans = np.stack([starts, ends], axis=1)[: piece.lines]
     split = split_records(piece.data, spans, work)
     if split is None:
@@ -82,7 +82,7 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
         last = len(event_rows) - 1
         following = np.searchsorted(event_rows, odd)
         neighbors = np.clip(np.concatenate([[0, last], following - 1, following]), 0, last)
-        other_rows = np.append(odd, event_rows[neighbors])
+        other_rows = concat(odd, event_rows[neighbors])
     others = _lines_at(piece, spans, unique(other_rows))
 
     # The first event with each field is parsed to find the order in which the fields appear.

@@ -39,7 +39,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.exact_json import EXACT, Numeral
 from tracekit.history.canonical import json_text
 from tracekit.inputs.parse.json.cells import Cells
@@ -437,7 +437,7 @@ def _convert_cells(cells: Cells, want: str | None) -> pa.Array | None:
         inner = _convert_cells(items, item_type)
         if inner is None:
             return None
-        offsets = pa.array(np.append(0, np.cumsum(lengths)).astype(np.int32))
+        offsets = pa.array(concat(0, np.cumsum(lengths)).astype(np.int32))
         return pa.ListArray.from_arrays(
             offsets, inner.cast(Batch(inner).type), mask=pa.array(~cells.present)
         )

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, concat, isin
 from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.open.wrappers.otlp_values import hexadecimal
 from tracekit.inputs.read.formats.tracing.json_records import loads
@@ -178,7 +178,7 @@ def _slices(data: bytes, starts: Int64, stops: Int64) -> pa.Array:
 
     They and the gaps between them form one array.
     """
-    offsets = np.append(np.stack([starts, stops], axis=1), len(data)).astype(np.int32)
+    offsets = concat(np.stack([starts, stops], axis=1), len(data)).astype(np.int32)
     every = pa.StringArray.from_buffers(len(offsets) - 1, pa.py_buffer(offsets), pa.py_buffer(data))
     return every.take(np.arange(0, len(every), 2))
 

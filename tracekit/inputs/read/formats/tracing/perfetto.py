@@ -17,7 +17,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, factorize, isin, order_by
+from tracekit.base.arrays import Int64, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.inputs.open.files import read_block
@@ -275,7 +275,7 @@ def _trace(path: Path, log: _EventCollector, entries: Any) -> Trace:
 
     def of_own_slice(values: Int64) -> Int64:
         """Returns the value of each event's slice, or -1 if it has none."""
-        return np.append(values, -1)[span]
+        return concat(values, -1)[span]
 
     ids = pa.array(np.arange(len(slices.parent)) + 1).cast(pa.string())
     parent = np.where(begins, of_own_slice(slices.parent), -1)

@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
@@ -315,7 +315,7 @@ class _TraceMaker:
             self.inferred.append(
                 f"{count(self.repeated, 'span')} recorded more than once, counted once"
             )
-            first = np.sort(order[np.append(True, ~again)])
+            first = np.sort(order[concat(True, ~again)])
             self.kept = self.kept[first]
             f = self.family
             self.family = Family(
@@ -451,10 +451,10 @@ class _TraceMaker:
         """
         spans = len(self.family)
         unreceived = self._unreceived(pairs)
-        sender = np.append(pairs.sender, unreceived)
-        receiver = np.append(pairs.receiver, np.full(len(unreceived), -1))
+        sender = concat(pairs.sender, unreceived)
+        receiver = concat(pairs.receiver, np.full(len(unreceived), -1))
         requests = np.flatnonzero(~pairs.is_response)
-        all_requests = np.append(requests, np.flatnonzero(receiver < 0))
+        all_requests = concat(requests, np.flatnonzero(receiver < 0))
         responses = np.flatnonzero(pairs.is_response)
 
         # A span's start receives its first request. If it receives none, it sends its first one.

@@ -15,7 +15,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bytes, Int64, factorize, isin
+from tracekit.base.arrays import Bytes, Int64, concat, factorize, isin
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.text import first_line
 from tracekit.inputs.parse.columns import constant
@@ -196,7 +196,7 @@ def _paths(data: Bytes, body: Int64, end: Int64, has_path: NDArray[np.bool_]) ->
     start = np.minimum(body + 4, end)
     stop = np.minimum(start + _gather(data, start - 4, 4).view(">u4")[:, 0], end)
     # View the file as one string array in which paths alternate with the bytes between them.
-    bounds = np.append(0, np.stack([start, stop], axis=1))
+    bounds = concat(0, np.stack([start, stop], axis=1))
     pieces = pa.Array.from_buffers(
         pa.large_binary(), len(bounds) - 1, [None, pa.py_buffer(bounds), pa.py_buffer(data)]
     )

@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, order_by
+from tracekit.base.arrays import Bool, concat, order_by
 from tracekit.base.exact_json import Numeral, whole
 from tracekit.inputs.parse.numbers import (
     as_ballot,
@@ -295,7 +295,7 @@ class ColumnReader:
             is_last = following >= np.searchsorted(sorted_owner, sorted_owner, side="right")
             # Different codes may have the same label.
             label_codes = pa.array(values.labels, pa.string()).dictionary_encode().indices
-            label = np.append(numbers_of(label_codes), np.int64(-1))[codes]
+            label = concat(numbers_of(label_codes), np.int64(-1))[codes]
             is_unchanged = label[np.minimum(following, len(codes) - 1)] == label[previous]
             is_known &= is_last | is_unchanged
         filled = np.empty_like(values.codes)
@@ -412,5 +412,5 @@ def _first_captures(pattern: Pattern, values: Values) -> Values:
     groups = pattern.extract(texts).flatten()
     non_empty = (pc.if_else(pc.equal(group, ""), None, group) for group in groups)
     captures = Values.of_texts(pc.coalesce(*non_empty))
-    codes = np.append(captures.codes, np.int32(-1))[values.codes]
+    codes = concat(captures.codes, np.int32(-1))[values.codes]
     return Values(codes, captures.distinct, unique=True)

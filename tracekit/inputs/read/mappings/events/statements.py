@@ -7,7 +7,7 @@ from collections.abc import Mapping
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, concat, order_by
 from tracekit.inputs.parse.values import Values
 
 STEPS = {"read": "r", "write": "w"}
@@ -31,7 +31,7 @@ def transactions(
     if autocommits is None:
         autocommits = f.among(["begin"]).any() | ~columns["transaction"].present
     first, alone = _boundaries(sorted_columns, autocommits[order])
-    last = np.append(first[1:], len(order)) - 1
+    last = concat(first[1:], len(order)) - 1
     commits = (f.among(["commit"]) | alone)[last]
     aborted = f.among(["abort"])[last] | (commits & failed[last])
 
@@ -72,7 +72,7 @@ def _boundaries(of: Mapping[str, Values], autocommits: Bool) -> tuple[Int64, Boo
     begins = of["f"].among(["begin"])
     ends = of["f"].among(["commit", "abort"])
     another = np.diff([_identities(of["process"]), _identities(of["transaction"])]).any(axis=0)
-    opens = begins | np.append(True, another | ends[:-1])
+    opens = begins | concat(True, another | ends[:-1])
     bounded = np.logical_or.reduceat(begins | ends, np.flatnonzero(opens))[np.cumsum(opens) - 1]
     alone = ~bounded & autocommits
     return np.flatnonzero(opens | alone), alone

@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, concat, order_by
 from tracekit.base.statements import Assumed
 from tracekit.base.words import duration
 from tracekit.inputs.parse.numbers import (
@@ -200,7 +200,7 @@ def without_formula_errors(ends: Values, lines: Int64, source: str, guesses: Gue
         or not (is_error := matching(ends.distinct, FORMULA_ERROR)).any()
     ):
         return ends
-    rows = np.append(is_error, False)[ends.codes]
+    rows = concat(is_error, False)[ends.codes]
     for row in np.flatnonzero(rows)[:1]:
         evidence = f"{source}:{lines[row]} has {ends.distinct[ends.codes[row]]} in place of a time"
         advice = "correct the cell, or empty it if the call never ended"
@@ -316,7 +316,7 @@ class Timeline:
             shifts[names.labels.index("UTC")] = 0
         # A time without a name is in the zone of the others, unless it may have its own offset.
         is_one_zone = self.zones == {None} and len(offsets) == 1
-        self._move(np.append(shifts, shifts[0] if is_one_zone else 0)[names.codes])
+        self._move(concat(shifts, shifts[0] if is_one_zone else 0)[names.codes])
         if is_one_zone or names.present.all():
             self.zones = set(offsets)
         else:
@@ -336,7 +336,7 @@ class Timeline:
         if earlier:
             shifts = np.array(scope.memory["shifts"], np.int64)[self.lines[:earlier] - 1]
             shifts -= (self.times[0] - written)[:earlier]
-            self._move(np.append(shifts, np.full(len(written) - earlier, shifts[-1])))
+            self._move(concat(shifts, np.full(len(written) - earlier, shifts[-1])))
         if period and (np.diff(self.times[0][max(earlier - 1, 0) :]) < -period // 24).any():
             scope.doubts.append("times without a full date go backward")
 
@@ -530,7 +530,7 @@ def _process_codes(tables: Sequence[Mapping[str, Values]]) -> NDArray[np.int32]:
     if process is of_last:
         return process.codes
     names = Values.of_texts(pa.array(process.labels, pa.string()))
-    return np.append(names.codes, np.int32(-1))[process.codes]
+    return concat(names.codes, np.int32(-1))[process.codes]
 
 
 def _needs_real_time(table: Mapping[str, Values]) -> bool:
