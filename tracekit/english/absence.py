@@ -14,6 +14,8 @@ NIL = r"nil|null|none|undefined"
 PRINTED_NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
 """Matches how programming languages print that there is no value. A word such as ``none`` may be a
 value."""
+FILLER = r"(?i)^[\pP\pS]*(?:0+(?:\.0+)?|-1|nil|null|none|undefined|n/a)?[\pP\pS]*$"
+"""Matches what programs print in place of the value of a missing key."""
 NO_ID = r"(?i)^(?:[\pP\pS]*|null|none|nil|undefined|unknown|n/a)$"
 EMPTY_SLOT = r"""(?:=|[-=]>|:|returned|got)\s*$|=[\s,;]|""|''|\[\]|(?:found|exists|hit)\W+false"""
 """Finds the sign that a read has returned nothing, such as ``value=`` or ``found=false``."""

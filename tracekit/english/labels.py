@@ -58,6 +58,7 @@ LONG_FIELD_NAMES = {
 }
 """By field, an expression for the words that spell it out, if the field's name is a short form."""
 RESULT_NAMES = {"result", "res", "ret", "reply", "response", "resp"}
+STATUS_NAMES = {"status", "code"}
 ERROR_NAMES = {"error", "err", "errno", "exception"}
 KEY_LABELS = "key|k|object|register|path"
 VALUE_LABELS = "value|val|v|new|new_?value|payload|data|element|item"

@@ -79,6 +79,8 @@ IN_DRAFTS = {
 """The whole words that a draft looks for. It searches all of a line, where `TROUBLE` would find too
 much."""
 
+_ALSO_STATES = ("hit", "created", "done", "completed")
+"""The successes that may describe a cache or a job instead of a call."""
 _NEGATIONS = {"no", "not", "non", "cannot", "wrong", "bad", "invalid", "maybe", "retry", "already"}
 _NOTHING = re.compile(r"(?i)[<(]?(?:nil|null|none|undefined|)[>)]?")
 _ERROR = r"(?:err(?:ors?|no)?|exceptions?|fail(?:ures?|ed)?)"
@@ -112,6 +114,22 @@ def find_meaning(word: str) -> Meaning:
     ending = re.split("[_.:]", word)[-1]  # as in PUT_SUCCESS or Status.OK
     is_success = ending.isalpha() and SUCCESS.fullmatch(ending) and not sounds_like_failure(word)
     return Meaning.OK if is_success else Meaning.PRESUMED_OK
+
+
+def is_known_outcome(word: str) -> bool:
+    """Whether calls commonly end with a word, as with ``timeout`` or 503 but not ``idle`` or 212."""
+    from http import HTTPStatus  # Start-up does without it.
+
+    if word.isdecimal():
+        return word == "0" or any(word == str(status.value) for status in HTTPStatus)
+    return find_meaning(word) is not Meaning.PRESUMED_OK or sounds_like_failure(word)
+
+
+def is_success_of_call(word: str) -> bool:
+    """Whether a word can hardly mean anything but that a call succeeded."""
+    if word.lower() in _ALSO_STATES or _NOTHING.fullmatch(word):
+        return False
+    return word == "0" or (find_meaning(word) is Meaning.OK and is_known_outcome(word))
 
 
 def split_label(label: str) -> tuple[Meaning, str]:

@@ -12,7 +12,9 @@ from tracekit.base.arrays import combine_codes, factorize, unique
 from tracekit.base.locations import parse_place
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
+from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
+from tracekit.inputs.read.drafts.witnesses.containers import doubt_container
 from tracekit.inputs.read.drafts.witnesses.jobs import doubt_overlap
 from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine, reread
 from tracekit.inputs.read.drafts.witnesses.misreadings import Witness, misreadings
@@ -102,7 +104,7 @@ def _sift_by_lines(
     reasons = [next(misreadings(some, trace), "") for some in witnesses]
     first_reason = clean(next(filter(None, reasons), ""))
     is_of_sentences = any(one.line.positions for some in witnesses for one in some)
-    if is_of_sentences and (of_all := _too_often(result, trace) or _starts_over(result, trace)):
+    if is_of_sentences and (of_all := _doubt_all(result, trace)):
         return (), first_reason or of_all
 
     # Lines that are misread in one violation may look plain in another by chance.
@@ -120,6 +122,14 @@ def _sift_by_lines(
         else:
             plain.append(violation)
     return tuple(plain), first_reason
+
+
+def _doubt_all(result: CheckResult, trace: Trace) -> str:
+    """Returns a clause that puts every violation of a check in doubt, or an empty string."""
+    reason = _too_often(result, trace) or _starts_over(result, trace)
+    if not reason and result.check.startswith("consistency."):
+        return doubt_container(Execution(trace).operations, trace)
+    return reason
 
 
 def _too_often(result: CheckResult, trace: Trace) -> str:

@@ -133,7 +133,8 @@ def _find_doubtful(labels: Sequence[str], execution: Execution) -> list[str]:
 
     def is_doubtful(meaning: Meaning, word: str) -> bool:
         if meaning is Meaning.PRESUMED_OK:
-            return sounds_like_failure(word) or (has_others and bool(successes))
+            is_negative = sounds_like_failure(word) or bool(MISSING_KEY.search(word))
+            return is_negative or (has_others and bool(successes))
         if meaning is Meaning.PRESUMED_NIL:  # A missing key's filler may be that initial value.
             return has_initial_value or not MISSING_KEY.search(word)
         return meaning.is_presumed

@@ -13,14 +13,22 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, concat
 from tracekit.base.spelling import split_words
-from tracekit.english.absence import PRINTED_NIL
-from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES
-from tracekit.english.outcomes import FALSE, NOT_SERVED, Meaning, find_meaning, sounds_like_failure
-from tracekit.inputs.parse.outcomes import has_meaning
+from tracekit.english.absence import FILLER, PRINTED_NIL
+from tracekit.english.labels import RESULT_NAMES
+from tracekit.english.outcomes import (
+    FALSE,
+    MISSING_KEY,
+    NOT_SERVED,
+    Meaning,
+    find_meaning,
+    sounds_like_failure,
+    split_label,
+)
+from tracekit.history.intervals import READS
+from tracekit.inputs.parse.outcomes import has_meaning, with_meaning
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.language.description import Description
-from tracekit.inputs.read.language.line import REFERENCE
 from tracekit.trace.columns import matching, numbers_of
 
 ONLY_ACKNOWLEDGED = ("write", "put", "set")
@@ -45,7 +53,6 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
     """
     stated = {**description.stated_outcomes, **batch.clause.outcomes}
     states_nil = re.match(PRINTED_NIL, batch.clause.settings.get("value", "")) is not None
-    settings = {**description.defaults, **batch.clause.settings}
     labels = Values.absent(len(batch.rows))
     for name in description.outcome_names(batch.line, batch.clause):
         words = batch.fields[name]
@@ -56,9 +63,10 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
             words = words.only(~data | _are_stated(words, stated))
         else:  # Many programs log an outcome only if something went wrong.
             words = words.or_else(Values.constant("", len(words)).only(~batch.fields[name].present))
-        sources = REFERENCE.findall(settings.get(name, ""))
-        is_error = not ERROR_NAMES.isdisjoint(split_words(" ".join([name, *sources])))
+        is_error = description.is_error(batch.clause, name)
         own = words.map(partial(_label, stated, is_error=is_error, states_nil=states_nil))
+        if name in description.status_names(batch.line, batch.clause):
+            own = _keep_values_of_misses(own, batch)
         # Of `status=200 error=timeout`, the word that is not a success counts.
         labels = labels.only(~has_meaning(labels, Meaning.OK)).or_else(own).or_else(labels)
     return labels.without_unused()
@@ -79,9 +87,28 @@ def _label(stated: Mapping[str, Meaning], word: str, *, is_error: bool, states_n
     return (_find_stated(stated, word) or meaning).label(_as_pattern(word))
 
 
+def _keep_values_of_misses(labels: Values, batch: Batch) -> Values:
+    """Takes a read for a success if it has a real value beside a word such as ``cache=MISS``."""
+    misses = [label for label in labels.labels if MISSING_KEY.search(split_label(label)[1])]
+    values = batch.fields.get("result") or batch.fields.get("value")
+    if not misses or values is None:
+        return labels
+    # A response that names no function, but has a value, is that of a read.
+    default = Values.constant(batch.clause.verb.constants.get("f", "read"), len(labels))
+    is_read = batch.fields.get("f", default).map(str.lower).among(READS)
+    is_miss = labels.among(misses) & has_meaning(labels, Meaning.PRESUMED_FAIL)
+    has_value = concat(~matching(values.distinct, FILLER), False)[values.codes]
+    return with_meaning(labels, is_read & is_miss & has_value, Meaning.PRESUMED_OK)
+
+
+def matches_stated(word: str, pattern: str) -> bool:
+    """Whether a word is one that a setting such as ``fail_if=err*`` lists."""
+    return fnmatchcase(word.lower(), pattern.replace("[", "[[]"))
+
+
 def _find_stated(stated: Mapping[str, Meaning], word: str) -> Meaning | None:
     for pattern, meaning in stated.items():
-        if fnmatchcase(word.lower(), pattern.replace("[", "[[]")):
+        if matches_stated(word, pattern):
             return meaning
     return None
 

@@ -34,6 +34,7 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
     doubt_long_names,
     read_if_possible,
 )
+from tracekit.inputs.read.descriptions.doubts.statuses import offer_statuses
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Batch, Fields
@@ -151,6 +152,7 @@ def _read(
         guesses.made += dict.fromkeys(fields.doubt_headers(number))
         if not mapping.drafted:
             guesses.made += doubt_long_names(description, guesses)
+            guesses.made += offer_statuses(description, guesses)
             guesses.made += doubt_endings(description, matches)
         if len(rows := near_rows[fields.runs[near_rows] == number]):
             read_all = partial(_read_one, partial(reread, reads_near_misses=True), number, mapping)

@@ -11,7 +11,7 @@ from functools import cached_property
 
 from tracekit.base.immutable import immutable
 from tracekit.base.spelling import near_miss, split_words
-from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES
+from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES, STATUS_NAMES
 from tracekit.english.outcomes import Meaning
 from tracekit.errors import nearest
 from tracekit.history.intervals import READS
@@ -48,7 +48,7 @@ thing."""
 OWN_STATE = ("term", "raft.term", "token", "lamport", "vclock")
 """The fields that a header about one process sets for no other."""
 RESPONSES = ("ok", "fail", "info")
-OUTCOME_NAMES = {*RESULT_NAMES, *ERROR_NAMES, "outcome", "status", "code", "rc", "success", "ok"}
+OUTCOME_NAMES = {*RESULT_NAMES, *ERROR_NAMES, *STATUS_NAMES, "outcome", "rc", "success", "ok"}
 """The last words of the names that stand for `outcome`, as in ``{http_status}``."""
 
 
@@ -152,10 +152,25 @@ class Description:
             return ["outcome"]
         settings = {**self.defaults, **clause.settings}
         used = {*self.references} - settings.keys()
+        used.add(clause.data_field)
         if clause.verb.constants.get("f") in READS:
             used.add("result")
         names = dict.fromkeys([*line.placeholders, *settings])
         return [name for name in names if name not in used and stands_for_outcome(name)]
+
+    def is_error(self, clause: Clause, name: str) -> bool:
+        """Whether a field, or what it is set from, is called `err` or the like."""
+        setting = {**self.defaults, **clause.settings}.get(name, "")
+        words = split_words(" ".join([name, *REFERENCE.findall(setting)]))
+        return not ERROR_NAMES.isdisjoint(words)
+
+    def status_names(self, line: Line, clause: Clause) -> list[str]:
+        """Returns those of `outcome_names` that may also name data, such as a job's `status`."""
+        return [
+            name
+            for name in self.outcome_names(line, clause)
+            if split_words(name)[-1] in STATUS_NAMES and not self.is_error(clause, name)
+        ]
 
     def columns_fed_by(self, line: Line, clause: Clause, placeholder: str) -> dict[str, str]:
         """Returns the columns that get a placeholder's text, by field, as with ``key={k}``."""

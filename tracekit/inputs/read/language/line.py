@@ -48,12 +48,14 @@ class Clause:
     """One verb of a line, with its ``field=value`` settings. After ``*``, the name may be empty.
 
     outcomes: what settings such as ``fail_if=NotLeader`` say that words mean, in lower case.
+    data_field: a field such as `status` that is not an outcome in this reading of the log.
     """
 
     name: str
     verb: Verb
     settings: Mapping[str, str]
     outcomes: Mapping[str, Meaning]
+    data_field: str = ""
 
     @property
     def is_event(self) -> bool:

@@ -15,6 +15,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.doubts.cut_values import settle_cut_values
 from tracekit.inputs.read.descriptions.doubts.shorter_messages import without_shorter_messages
+from tracekit.inputs.read.descriptions.doubts.statuses import settle_statuses
 from tracekit.inputs.read.descriptions.linking.names import (
     NAMES,
     number_of,
@@ -40,7 +41,7 @@ from tracekit.trace.trace import Trace
 
 def link_run(trace: Trace) -> Trace:
     """Completes the joined logs of a run. Raises TracekitError TK213 if a name makes no sense."""
-    return in_every_reading(_link, settle_cut_values(trace))
+    return in_every_reading(_link, settle_statuses(settle_cut_values(trace)))
 
 
 def _link(trace: Trace) -> Trace:

@@ -1,0 +1,102 @@
+"""Doubts that a field called `status` or `code` says how a call ended.
+
+    ann put j1 v1 status=queued     If `status` is the outcome, the second write may have had no
+    ann put j1 v2 status=failed     effect, and the run is correct. If it belongs to the job, both
+    ann got j1 v1                   writes succeeded, and the read is stale.
+
+Nearly every run has a call that succeeds. So a field that never says so, and that has a word which
+is no known outcome, is read both ways. One worker's log may have only `queued` and another's only
+`failed`. Each log therefore offers the other reading, and the joined run keeps or drops it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+
+from tracekit.base.statements import Assumed
+from tracekit.base.words import clean, shorten
+from tracekit.english.absence import FILLER, PRINTED_NIL
+from tracekit.english.outcomes import Meaning, is_known_outcome, is_success_of_call
+from tracekit.inputs.parse.outcomes import has_meaning
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.descriptions.doubts.placeholders import read_if_possible
+from tracekit.inputs.read.descriptions.outcomes import matches_stated
+from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.trace.columns import matching
+from tracekit.trace.provenance.guesses import Alternative, Guess, guesses_among
+from tracekit.trace.trace import OUTCOME_WORD, Trace
+
+STATUS = "status"
+"""The fact of such a guess that names its field."""
+STATED = "stated"
+"""The fact that lists the words of settings such as `fail_if`."""
+
+
+def offer_statuses(description: Description, guesses: Guesses) -> Iterator[Guess]:
+    """Yields a guess for each field that may hold data, to be settled by `settle_statuses`."""
+    names = [name for event in description.events for name in description.status_names(*event)]
+    clauses = [clause for line in description.lines for clause in line.clauses]
+    stated = [word for clause in clauses for word in clause.outcomes]
+    as_outcome = partial(guesses.read, guesses.mapping)
+    for name in dict.fromkeys(names):
+        lines = tuple(_with_data_field(line, name) for line in description.lines)
+        as_data = partial(guesses.read, replace(guesses.mapping, lines=lines))
+        other = Alternative(
+            "it is only data",
+            "",
+            f"rename `{name}` to `detail`",
+            partial(read_if_possible, as_data, as_outcome),
+        )
+        chosen = f"`{name}` says whether a call succeeded"
+        declare = f"rename `{name}` to `outcome`"
+        facts = {STATUS: name, STATED: stated}
+        yield Guess(Assumed.READER, chosen, "assumed", declare, [other], **facts)
+
+
+def _with_data_field(line: Line, name: str) -> Line:
+    return replace(line, clauses=tuple(replace(one, data_field=name) for one in line.clauses))
+
+
+def settle_statuses(run: Trace) -> Trace:
+    """Keeps the offered guesses that the run's words give reason to doubt."""
+    offered = [guess for guess in guesses_among(run.inferred) if STATUS in guess.facts]
+    if not offered:
+        return run
+    inferred = [phrase for phrase in run.inferred if phrase not in offered]
+    for guess in offered:
+        if evidence := _find_sign_of_data(guess, run):
+            others = [replace(other, evidence=evidence) for other in guess.alternatives]
+            inferred.append(guess.with_alternatives(others))
+    return replace(run, inferred=tuple(inferred))
+
+
+def _find_sign_of_data(guess: Guess, run: Trace) -> str:
+    """Returns a clause that says why a field may not be an outcome, or an empty string."""
+    labels = Values.of_column(run.get(OUTCOME_WORD), len(run))
+    statuses = Values.of_column(run.get(guess.facts[STATUS]), len(run))
+    statuses = statuses.only(labels.present).without_unused()
+    words = statuses.labels
+    is_stated = any(matches_stated(word, one) for one in guess.facts[STATED] for word in words)
+    if is_stated or any(map(is_success_of_call, words)):
+        return ""
+    if has_meaning(labels, Meaning.OK, Meaning.PRESUMED_OK)[statuses.present].all():
+        return ""  # Both readings give the same events.
+
+    if unknown := [word for word in words if not is_known_outcome(word)]:
+        example = shorten(min(unknown), 40)
+        return clean(f'it never says "OK" or the like, and "{example}" is not a known outcome')
+    is_miss = statuses.map(str.lower).among(("miss",))
+    if has_meaning(labels, Meaning.PRESUMED_FAIL)[is_miss].any():
+        return "a write that misses a cache can still succeed"
+    if has_meaning(labels, Meaning.PRESUMED_NIL)[is_miss].any() and _stores_filler(run):
+        return "a read that misses a cache can still return a stored value such as 0"
+    return ""
+
+
+def _stores_filler(run: Trace) -> bool:
+    values = Values.of_column(run.get("value"), len(run)).without_unused().distinct
+    return bool((matching(values, FILLER) & ~matching(values, PRINTED_NIL)).any())
