@@ -20,29 +20,30 @@ from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.parquet import to_table
-from tracekit.trace.run import DESCRIBED, EXCERPT
+from tracekit.trace.provenance.accounts import Account, TemplateUse, original_accounts
+from tracekit.trace.run import EXCERPT
 from tracekit.trace.schema import Type
-from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, SkipKind, Trace, metadata_of
+from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, Trace, metadata_of
 from tracekit.vocabulary import domain_fields
 
 LISTS = pa.list_(pa.string())
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Writes the trace without most metadata.
+    """Writes the trace, with its metadata in one cell of the first row.
 
     Vector clocks become JSON objects, other lists JSON arrays. O(bytes).
     """
     nested = {name: _nested(name, column, trace) for name, column in trace.columns.items()}
 
-    doubts = _doubts(trace) if len(trace) else ""
-    if doubts:
+    metadata = _metadata_cell(trace) if len(trace) else ""
+    if metadata:
         nested[CSV_METADATA] = lambda start, end: pa.array(
-            [None if start else doubts, *[None] * (end - start - 1)], pa.string()
+            [None if start else metadata, *[None] * (end - start - 1)], pa.string()
         )
 
     is_escaped = CSV_ESCAPED in nested or any(
-        map(spreadsheet.has_formulas, _strings(trace, doubts))
+        map(spreadsheet.has_formulas, _strings(trace, metadata))
     )
     if is_escaped:
         nested[CSV_ESCAPED] = lambda start, end: pa.nulls(end - start, pa.string())
@@ -66,58 +67,36 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         writer.close()
 
     write_whole(path, table)
-    left_out = []
-    if trace.run.to_json() != "{}" and EXCERPT not in trace.run.other:
-        left_out.append("the run's declarations")
-    if trace.set_aside.count and not doubts:
-        left_out.append(f"the list of skipped rows ({trace.set_aside.count:,})")
-    return tuple(f"{what}, which CSV cannot store" for what in left_out)
+    return ()
 
 
-def _strings(trace: Trace, doubts: str) -> Iterator[pa.Array]:
+def _strings(trace: Trace, metadata: str) -> Iterator[pa.Array]:
     """Yields the distinct strings that the file will hold."""
-    yield pa.array([*trace.processes, *trace.columns, doubts], pa.string())
+    yield pa.array([*trace.processes, *trace.columns, metadata], pa.string())
     for column in trace.columns.values():
         inside = column if isinstance(column, Column) else column.items
         members = [inside] if isinstance(inside, Column) else inside.values()
         yield from (member.texts for member in members if member.texts is not None)
 
 
-def _doubts(trace: Trace) -> str:
-    """Returns the metadata without which the file could pass although its source cannot.
-
-    It is usually empty.
-    """
-    suspicious = tuple(
-        account for account in trace.accounts if any(shape.fields for shape in account.shapes)
-    )
-    metadata = {
-        name: json.loads(text)
-        for name, text in metadata_of(replace(trace, accounts=suspicious)).items()
-    }
+def _metadata_cell(trace: Trace) -> str:
+    """Returns the metadata that a verdict can depend on, or an empty string if there is none."""
+    metadata = metadata_of(trace)
+    names = ["tracekit.run", "tracekit.set_aside"]
     if EXCERPT in trace.run.other:
-        return json.dumps({name: metadata[name] for name in ("tracekit.run", "tracekit.processes")})
-
-    needed = ["unsure", "unread"]
-    # The rules of these protocols treat described lines differently.
-    domains = {name.partition(".")[0] for name in trace.names}
-    if trace.run.is_described and domains & {"paxos", "pbft", "snapshot"}:
-        needed += [DESCRIBED, "claims", "undecidable"]
-    questions = {name: value for name, value in metadata["tracekit.run"].items() if name in needed}
-    if not (
-        suspicious
-        or questions
-        or trace.set_aside.count_of(SkipKind.UNREADABLE)
-        or trace.set_aside.losses.count
-    ):
+        names.append("tracekit.processes")
+    kept = {name: json.loads(metadata[name]) for name in names if name in metadata}
+    if not any(kept.values()) and "tracekit.accounts" not in metadata:
         return ""
+    accounts = [_without_examples(one).to_json() for one in original_accounts(trace.accounts)]
+    return json.dumps({**kept, "tracekit.accounts": accounts}, separators=(",", ":"))
 
-    kept = {
-        name: metadata[name]
-        for name in ("tracekit.set_aside", "tracekit.accounts")
-        if name in metadata
-    }
-    return json.dumps({"tracekit.run": questions, **kept})
+
+def _without_examples(account: Account) -> Account:
+    """Drops what is only shown to people, since a spreadsheet's cell holds 32,767 characters."""
+    shapes = tuple(shape for shape in account.shapes if shape.fields)
+    templates = tuple(TemplateUse(use.line, use.count) for use in account.templates)
+    return replace(account, shapes=shapes, templates=templates)
 
 
 def _nested(name: str, column: AnyColumn, trace: Trace) -> Texts | None:
@@ -163,7 +142,7 @@ def clock_texts(clocks: ListColumn, trace: Trace) -> Texts:
 
 EXPORT = Export(
     name="tracekit-csv",
-    summary="CSV with tracekit's columns and lists as JSON, but without the run's declarations",
+    summary="CSV with tracekit's columns, and with lists and the run's declarations as JSON",
     endings=(".csv",),
     write=write,
 )

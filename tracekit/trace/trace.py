@@ -20,7 +20,7 @@ from tracekit.base.locations import parse_event
 from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import count
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
-from tracekit.trace.provenance.accounts import Account
+from tracekit.trace.provenance.accounts import Account, accounts_to_store, original_accounts
 from tracekit.trace.provenance.fingerprints import Fingerprint, digest_of
 from tracekit.trace.provenance.guesses import (
     PASS,
@@ -638,6 +638,20 @@ DECLARATIONS = (
 """Fields that a process records once, and that hold until it records them again."""
 
 
+def is_converted(trace: Trace) -> bool:
+    """Whether some of a run's logs were converted, so that their lines are gone."""
+    return any(account.is_converted for account in trace.accounts)
+
+
+def has_several_logs(trace: Trace) -> bool:
+    """Whether a run was recorded in several logs, even if they have been converted to one file."""
+    if len(original_accounts(trace.accounts)) > 1:
+        return True
+    # Files of releases up to 0.4 lack the accounts of logs whose lines were all understood.
+    source = trace.whole.get("source") if is_converted(trace) else None
+    return source is not None and source.texts is not None and len(source.texts) > 1
+
+
 def without_record_keys(trace: Trace) -> Trace:
     """Drops the columns that only monitors read. Nobody chose them, and they may hold secrets."""
     kept = {name: one for name, one in trace.columns.items() if not name.startswith(RECORD_KEY)}
@@ -686,7 +700,7 @@ def metadata_of(trace: Trace) -> dict[str, str]:
         metadata["tracekit.set_aside"] = _json(
             {"counts": dict(trace.set_aside.counts), "first": first}
         )
-    if accounts := [account.to_json() for account in trace.accounts if account.not_understood]:
+    if accounts := [account.to_json() for account in accounts_to_store(trace.accounts)]:
         metadata["tracekit.accounts"] = _json(accounts)
     return metadata
 

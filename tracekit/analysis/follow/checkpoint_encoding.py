@@ -38,7 +38,7 @@ ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline"
 ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     SentIds: ("ranges", "remembered"),
     CheckResult: ("later_than", "next_lines"),
-    Account: ("templates", "run_bounds"),
+    Account: ("templates", "run_bounds", "is_converted"),
     Shape: ("likeness", "breaks_at"),
     TemplateUse: ("tails",),
     Run: ("spelling_matters",),

@@ -34,6 +34,7 @@ class ServiceLog:
     end_ns: up to this time, nothing more can have been logged.
     is_torn: whether the last line lacks its line feed.
     losses: describes what is known to be missing, if anything is.
+    lacks_wording: whether the events were made from lines whose other words are gone.
     """
 
     writer: str
@@ -46,6 +47,7 @@ class ServiceLog:
     end_ns: int
     is_torn: bool = False
     losses: str = ""
+    lacks_wording: bool = False
 
     @cached_property
     def is_in_order(self) -> bool:

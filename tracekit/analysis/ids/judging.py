@@ -63,7 +63,7 @@ class Judge:
         self.steps = steps
         self.settings = settings
         losses = (Statement(Why.INPUT_SKIPPED, log.losses) for log in self.journal.logs)
-        self.gap = next(filter(None, losses), None)
+        self.gap = next(filter(None, losses), None) or self._find_lost_phrase()
         self.lines = steps[0].mentions
         self.partners = steps[-1].mentions
         self.findings = Findings(stories, rule, steps, options.listed)
@@ -95,6 +95,14 @@ class Judge:
         for lines, doubt in doubted:
             findings.suspect(lines[~isin(lines.ids, proven.ids)], doubt.why, doubt.advice)
         return findings.result
+
+    def _find_lost_phrase(self) -> Statement | None:
+        """Says if a phrase that no event has may have been in the lines that they were made from."""
+        unmatched = [phrase for step in self.steps for phrase in step.unmatched]
+        if not unmatched or not any(log.lacks_wording for log in self.journal.logs):
+            return None
+        text = f'no event has "{unmatched[0]}", but its line may have; analyze the original logs'
+        return Statement(Why.INPUT_SKIPPED, text)
 
     def _question_step(self, step: StepLines, may_match_nothing: bool) -> None:
         block_pass = self.findings.block_pass

@@ -16,6 +16,7 @@ from tracekit.analysis.ids.documents import split_records
 from tracekit.analysis.ids.journal import Journal, ServiceLog, is_in_order
 from tracekit.analysis.ids.per import Per, parse_per, spell_key
 from tracekit.base.arrays import Int64, combine_codes, order_by
+from tracekit.base.words import count
 from tracekit.inputs.find.process_names import name_files
 from tracekit.inputs.lines.files import LogFiles, is_text, name_apart
 from tracekit.inputs.lines.stacks import find_frames
@@ -23,12 +24,13 @@ from tracekit.inputs.lines.table import LineTable, on_one_clock
 from tracekit.inputs.lines.texts import open_texts
 from tracekit.inputs.lines.times import NEVER
 from tracekit.inputs.open.pieces import Text as TextFile
-from tracekit.inputs.open.wrappers.prefixes import has_log_records
+from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS, has_log_records
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.attributes import column_name
 from tracekit.inputs.read.formats.tracing.sampling import stated_sampling
 from tracekit.trace.columns import Column, matching, numbers_of
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import MAY_BE_TORN, RECORD_KEY, Trace, is_converted
+from tracekit.vocabulary import find_field
 
 SAMPLE = 200
 WRITER_KEYS = ("service.instance.id", "service.name", "service", "app", "hostname", "host")
@@ -49,9 +51,10 @@ def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
     logs: list[ServiceLog] = []
     has_spans = "span.name" in trace
     is_all_text = 0 < len(paths) == len(trace.files)
-    if len(trace) and (has_spans or not (is_all_text or (paths and trace.run.is_described))):
+    has_lines = is_all_text or (bool(paths) and trace.run.is_described)
+    if len(trace) and (has_spans or is_converted(trace) or not has_lines):
         logs += _read_events(trace, pers)
-        with_events = {Path(account.source).name for account in trace.accounts}
+        with_events = {Path(one.source).name for one in trace.accounts if not one.is_converted}
         paths = [path for path in paths if path.name not in with_events or has_log_records(path)]
 
     files = list(_open_files(trace, paths))
@@ -166,6 +169,9 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
         pc.coalesce(_texts(trace, "span.instance"), _texts(trace, "span.service"), processes)
     )
     names = pc.coalesce(*(_texts(trace, name) for name in ("span.name", "name", "f"))).fill_null("")
+    lacks_wording = "line" in trace and "span.name" not in trace
+    if lacks_wording and is_converted(trace):
+        names = _concatenate(names, *_spell_own_fields(trace, pers))
     pairs = [_as_pair(per.text, _read_field(trace, per.text)) for per in pers if per.is_key]
     texts = _concatenate(names, *pairs)
     sources = _values(trace, "source")
@@ -189,11 +195,30 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
             parents=numbers_of(pc.coalesce(parents, np.arange(len(own)))),
             events=own,
             losses=losses,
+            lacks_wording=lacks_wording,
             end_ns=int(times[own].max()) - longest,
         )
 
 
+def _spell_own_fields(trace: Trace, pers: Sequence[Per]) -> Iterator[pa.Array]:
+    """Yields the strings that a converted line has kept, such as ``status=refunded``."""
+    for name, column in trace.columns.items():
+        key = name.removeprefix(RECORD_KEY)
+        is_own = not (find_field(name) or name.startswith("tracekit.") or name == MAY_BE_TORN)
+        is_id = any(re.fullmatch(spell_key(per.text), key) for per in pers if per.is_key)
+        if is_own and not is_id and isinstance(column, Column) and column.texts is not None:
+            # The name of a placeholder was not in the line, so no step may match it.
+            label = f" {key}=" if name.startswith(RECORD_KEY) else " "
+            yield _concatenate(label, _texts(trace, name)).fill_null("")
+
+
 def _describe_losses(trace: Trace) -> str:
+    for account in (one for one in trace.accounts if one.is_converted):
+        advice = "analyze the original logs"
+        if dropped := account.total - account.used:
+            return f"converting {account.source} left out {count(dropped, account.unit)}; {advice}"
+        if any(UNREAD_LOG_RECORDS in note for note in account.notes):
+            return f"converting {account.source} left out its log records; {advice}"
     if sampling := stated_sampling(trace):
         return f"the spans are sampled ({sampling})"
     return trace.set_aside.describe_losses() or trace.set_aside.describe_relevant(bool)

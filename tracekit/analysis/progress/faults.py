@@ -11,6 +11,7 @@ from tracekit.execution import Execution
 from tracekit.order.faults.episodes import FAULTS, Episode, episodes
 from tracekit.order.faults.fault_periods import CONDITIONS, MOMENTARY, lasting_episodes
 from tracekit.trace.schema import NEMESIS, Kind
+from tracekit.trace.trace import has_several_logs
 
 STOPPED = {
     "crash": "crashed",
@@ -98,7 +99,7 @@ def find_shutdown(execution: Execution) -> Int64:
     crashes = crashes[order.are_after(crashes, order.last(np.flatnonzero(~is_crash)))]
     if not len(crashes) or set(trace.processes) - {NEMESIS} - execution.derive(Faults).stopped:
         return NO_ROWS
-    if len(trace.accounts) > 1:
+    if has_several_logs(trace):
         return crashes
     return crashes.compress(line.array[crashes] >= line.array[crashes[-1]] - SHUTDOWN_LINES)
 

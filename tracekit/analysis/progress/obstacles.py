@@ -15,6 +15,7 @@ from tracekit.checks.rules.work import Work, chronology_of
 from tracekit.trace.origins.runner_tests import PASSED, marked_test
 from tracekit.trace.provenance.accounts import has_other_lines
 from tracekit.trace.run import ONLY_CHANGES
+from tracekit.trace.trace import has_several_logs
 
 
 class Obstacle(NamedTuple):
@@ -90,7 +91,9 @@ class Health(NamedTuple):
 def find_missing_evidence(logs: Logs, works: Iterable[Work]) -> Iterator[Obstacle]:
     """Yields the reasons why the logs could not show a stall."""
     test = marked_test(logs.trace.run)
-    if ONLY_CHANGES in logs.trace.run.other and not (test and test.verdict == PASSED):
+    has_passed = test is not None and test.verdict == PASSED
+    prints_only_changes = ONLY_CHANGES in logs.trace.run.other
+    if prints_only_changes and not has_passed:
         yield SILENCE
     if unseen := _find_unseen(logs, works):
         yield Obstacle.of(
@@ -106,13 +109,14 @@ def find_missing_evidence(logs: Logs, works: Iterable[Work]) -> Iterator[Obstacl
                 "the other logs cannot show that a leader was elected afterward",
                 "read its last lines, and have the servers log timestamps",
             )
-    if not logs.texts and has_other_lines(logs.trace.accounts):
+    lost = [account for account in logs.trace.accounts if account.is_converted or not logs.texts]
+    if has_other_lines(lost) and not (prints_only_changes and has_passed):
         yield LOST_LINES
 
 
 def _find_unseen(logs: Logs, works: Iterable[Work]) -> str:
     """Returns a process that owes work where its log ends early. It may hang, or its log is cut."""
-    if len(logs.trace.accounts) < 2:
+    if not has_several_logs(logs.trace):
         return ""
     for work in works:
         for overdue in find_overdue(work, logs, with_short=True):

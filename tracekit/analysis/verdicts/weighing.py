@@ -345,7 +345,6 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
         )
 
     account = next(account for account in trace.accounts if first in account.shapes)
-    reader = account.reader
     if account.is_described:
         # A template for a part of a described line would also hide the whole lines after it.
         place = "last" if first.breaks_at else "first"
@@ -355,11 +354,10 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
         )
         return Doubt(result, reason, (step,))
 
-    is_mapped = reader == DRAFTED or reader.endswith(".toml")
     return Doubt(
         result,
         reason,
-        ("give such lines a meaning in the mapping, or repair them",) if is_mapped else (),
+        ("give such lines a meaning in the mapping, or repair them",) if account.is_mapped else (),
     )
 
 

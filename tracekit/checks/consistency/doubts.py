@@ -39,7 +39,7 @@ from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.join import first_seqs
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import SkipKind, Trace
+from tracekit.trace.trace import SkipKind, Trace, has_several_logs
 
 if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
@@ -272,7 +272,7 @@ def _unclosed_log(execution: Execution) -> Statement | None:
     unclosed = clients - trace.closed
     if gaps.marked_complete or not unclosed:
         return None
-    if len(trace.accounts) > 1:
+    if has_several_logs(trace):
         return _events_missing(f"the log of {min(unclosed)} is not marked complete")
     real_time = execution.operations.real_time
     by_lines = real_time.column is None and not real_time.is_unknown

@@ -15,6 +15,7 @@ from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.raft.unsettled import Cluster, unsettled_clusters
 from tracekit.checks.rules.work import MIN_WAIT_NS
 from tracekit.execution import Execution, transient
+from tracekit.trace.trace import has_several_logs
 from tracekit.vocabulary import server
 
 
@@ -46,7 +47,7 @@ class Ending:
     def attempts(self) -> Signs:
         """The attempts that no service has followed."""
         attempts = self.rest[self.rest.shows == State.WAITING]
-        if len(self.view.trace.accounts) > 1:  # Terms order them better than several clocks.
+        if has_several_logs(self.view.trace):  # Terms order them better than several clocks.
             return attempts[self.may_outrank_leaders(attempts.at)]
         return attempts
 

@@ -24,6 +24,7 @@ from tracekit.checks.rules.work import (
 from tracekit.english.activity import GIVES_UP
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import has_several_logs
 
 REQUEST, REFUSE, STOP = range(END + 1, END + 4)
 STEPS = {**DECIDED, **HELD, "lock.request": REQUEST, "lock.refuse": REFUSE}
@@ -271,7 +272,7 @@ class _Requests:
         is_plain = isin(steps.what, (REQUEST, GRANT, END)).all()
         if has_limits or has_expiries or self.some_give_up or not is_plain:
             return False
-        if len(trace.accounts) > 1:  # Separate logs may end at different moments.
+        if has_several_logs(trace):  # Separate logs may end at different moments.
             return False
         if (self.locks.mode > EXCLUSIVE).any():
             return False

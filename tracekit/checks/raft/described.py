@@ -31,6 +31,7 @@ from tracekit.checks.raft.logs import MAX_INDEX, Committed, Logs
 from tracekit.checks.raft.state import FOLLOWER
 from tracekit.checks.raft.votes import Candidacy, requested_votes
 from tracekit.checks.rules.rule import Finding
+from tracekit.trace.trace import has_several_logs
 
 ANY_TERM = MAX_INDEX
 UNLESS_COMPLETE = Statement(
@@ -149,7 +150,7 @@ class DescribedLogs:
     @property
     def is_one_log(self) -> bool:
         """Whether several servers wrote to one file, and so probably share a clock."""
-        return len(self.raft.trace.accounts) < 2 <= len(self.raft.members)
+        return not has_several_logs(self.raft.trace) and len(self.raft.members) >= 2
 
     def latest_leader(self, at: Int64) -> Int64:
         """The highest term whose leader may have reached the server by each event.

@@ -14,6 +14,7 @@ from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution, transient
+from tracekit.trace.trace import has_several_logs
 from tracekit.vocabulary.server import NOT_SERVING
 
 
@@ -62,7 +63,7 @@ class Cluster:
         if not len(still_leading):
             return -1
         starts = self.sort(elected[np.searchsorted(elected, still_leading, "right") - 1])
-        if len(self.execution.trace.accounts) > 1:  # Terms order them better than several clocks.
+        if has_several_logs(self.execution.trace):  # Terms order them better than several clocks.
             starts = starts[order_by(term[starts])]
         else:
             elected = elected[self.rank(elected) >= self.rank(starts)[-1]]

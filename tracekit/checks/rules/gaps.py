@@ -48,7 +48,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.trace.building.vectors import own_components
 from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.trace import SkipKind, Trace
+from tracekit.trace.trace import SkipKind, Trace, has_several_logs
 
 ANY_PROCESS = -1
 """In place of a process code: the event could be at any process."""
@@ -276,7 +276,7 @@ class Gaps:
         It is if its `index` has no gap or, without an index, if its times never go back. Truncating
         such a file loses only events that follow all the recorded ones.
         """
-        if len(self.trace.accounts) > 1:
+        if has_several_logs(self.trace):
             return False
         sections = self.execution.derive(sections_of)
         for name, column in rank_clocks(self.trace):

@@ -26,7 +26,6 @@ from tracekit.inputs.open.text import clean_text, head_of, is_binary
 from tracekit.inputs.open.wrappers.prefixes import has_log_records, numbers_log_records
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC
-from tracekit.trace.provenance.accounts import DRAFTED, Account
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -66,7 +65,7 @@ class LogFiles:
             account.source
             for account in self.accounts
             if account.used == account.total
-            and not (account.source in of_servers and _is_mapped(account))
+            and not (account.source in of_servers and account.is_mapped)
         }
         return [path for path in self.paths if self.name(path) not in used and self.has_lines(path)]
 
@@ -153,10 +152,6 @@ class LogFiles:
             if sum(map(len, numbers)) >= MAX_FOUND:
                 break
         return np.concatenate(numbers), pa.concat_arrays(lines)
-
-
-def _is_mapped(account: Account) -> bool:
-    return account.reader == DRAFTED or account.reader.endswith(".toml")
 
 
 def as_quoted(line: str) -> str:

@@ -10,7 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, concat, isin, order_by, unique
 from tracekit.order.faults.episodes import FAULTS, Episode, episodes
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, has_several_logs
 
 NEVER = np.iinfo(np.int64).max
 MAX_FAULTS = 100_000
@@ -40,7 +40,7 @@ def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
     is_of_client = (trace.kind[rows] != Kind.FAULT) & isin(trace.process[rows], clients)
     rows = rows[~is_of_client & ~trace.named(*MOMENTARY, *CONDITIONS)[rows]]
     column = None if clock is None else trace.get(clock)
-    is_timed = len(trace.accounts) < 2 if column is None else column.has(rows).all()
+    is_timed = not has_several_logs(trace) if column is None else column.has(rows).all()
     if not is_timed or len(rows) > MAX_FAULTS:
         return none
 

@@ -6,7 +6,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by
 from tracekit.order.precedence.real_time import ordering_clock, physical_clock
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, has_several_logs
 
 
 class Chronology:
@@ -22,7 +22,7 @@ class Chronology:
     def __init__(self, trace: Trace) -> None:
         self.time = _read_clock(trace, physical_clock(trace))
         readings = _read_clock(trace, ordering_clock(trace))
-        self.is_shared = readings is not None or len(trace.accounts) < 2
+        self.is_shared = readings is not None or not has_several_logs(trace)
         if readings is None or (readings[1:] >= readings[:-1]).all():
             self.rank = np.arange(len(trace))
         else:

@@ -15,7 +15,7 @@ from tracekit.trace.columns import Column
 from tracekit.trace.join import has_line_order, index_from_line_order, without_line_order
 from tracekit.trace.provenance.guesses import SETTLED, VIOLATION, Alternative, Guess, guesses_among
 from tracekit.trace.run import UNORDERED
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, has_several_logs
 
 BY_LINES = "--order lines"
 BY_TIMES = "--order times"
@@ -83,7 +83,7 @@ def by_lines(trace: Trace, why: str = "", *, is_declared: bool = False) -> Trace
     line = trace.get("line")
     source = trace.get("source")
     positions = np.arange(len(trace))
-    if line and source and len(trace.accounts) > 1 and not np.ptp(source.array):
+    if line and source and has_several_logs(trace) and not np.ptp(source.array):
         positions = inverse_permutation(order_by(line.array))
     columns = {**trace.columns, "index": Column(positions)}
     statement = index_from_line_order(why, is_declared=is_declared)

@@ -129,6 +129,8 @@ class Account:
     templates: if the input was read by saying what its lines mean, the use of each template.
     run_bounds: if the input has several runs, the line at which this one starts, those at which
         the following runs without events start, and the line after them.
+    is_converted: whether the input was converted to the file that is being read. Only its events
+        are left, and that file has an account of its own.
     """
 
     _: KW_ONLY
@@ -142,11 +144,17 @@ class Account:
     notes: tuple[str, ...] = ()
     templates: tuple[TemplateUse, ...] = field(default=(), kw_only=True)
     run_bounds: tuple[int, ...] = field(default=(), kw_only=True, compare=False)
+    is_converted: bool = field(default=False, kw_only=True, compare=False)
 
     @property
     def is_described(self) -> bool:
         """Whether the user has said which lines matter."""
         return bool(self.templates) and self.reader != DRAFTED
+
+    @property
+    def is_mapped(self) -> bool:
+        """Whether a mapping or a draft chose which parts of the lines to read."""
+        return self.reader == DRAFTED or self.reader.endswith(".toml")
 
     @property
     def not_understood(self) -> int:
@@ -228,6 +236,30 @@ def joint_accounts(accounts: Sequence[Account]) -> tuple[Account, ...]:
     )
 
 
+def original_accounts(accounts: Sequence[Account]) -> list[Account]:
+    """Leaves out the converted files that were read in full. Each follows the logs that it holds."""
+    originals = list(accounts[:1])
+    for before, account in pairwise(accounts):
+        is_copy = before.is_converted and not account.is_converted
+        if not is_copy or account.not_understood:
+            originals.append(account)
+    return originals
+
+
+def accounts_to_store(accounts: Sequence[Account]) -> list[Account]:
+    """Returns what a converted file must keep for the checks to treat it like its logs.
+
+    They ask how many logs there were, which lines gave no event, and what the templates said. Only
+    a single file that a built-in format has read in full leaves nothing to tell.
+    """
+    originals = original_accounts(accounts)
+    if len(originals) != 1:
+        return originals
+    (only,) = originals
+    is_partial = only.used < only.total or only.is_mapped or bool(only.templates)
+    return originals if is_partial or only.notes else []
+
+
 def accounts_from_json(entries: Any) -> tuple[Account, ...]:
     """Reads the accounts that a converted file stores.
 
@@ -245,6 +277,7 @@ def accounts_from_json(entries: Any) -> tuple[Account, ...]:
                 shapes=tuple(map(_shape_from_json, entry["shapes"])),
                 notes=tuple(map(str, entry["notes"])),
                 templates=tuple(map(_use_from_json, entry.get("templates", ()))),
+                is_converted=True,
             )
             for entry in entries
         )

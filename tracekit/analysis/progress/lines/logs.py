@@ -17,6 +17,7 @@ from tracekit.inputs.lines.files import LogFiles
 from tracekit.inputs.lines.texts import REACH, Text
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import has_several_logs
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED
 
 NO_TIME = -(2**63)
@@ -131,7 +132,7 @@ class Logs:
         self.trace = trace = execution.trace
         self.texts = texts
         source = trace.get("source")
-        if source is None and len(trace.accounts) > 1:  # Their files may end at different times.
+        if source is None and has_several_logs(trace):  # Their files may end at different times.
             self._names = list(trace.processes)
             self._codes = trace.process
         elif source is None or source.texts is None:
