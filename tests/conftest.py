@@ -58,7 +58,8 @@ logging.getLogger("tracekit.kernels").addFilter(forbid_fallback)
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(assertions)
     config.pluginmanager.register(checkout)
-    config.pluginmanager.register(costs)
+    if costs.FILE in os.environ:
+        config.pluginmanager.register(costs)
     config.pluginmanager.register(selection)
     config.pluginmanager.register(unpacking)
 

@@ -50,6 +50,6 @@ def pytest_runtest_logreport(report: pytest.TestReport) -> None:
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
     is_worker = hasattr(session.config, "workerinput")
-    if FILE in os.environ and not is_worker:
+    if not is_worker:
         rows = (f"{cost:7.2f} s {cases[test]:4} × {test}\n" for test, cost in seconds.most_common())
         Path(os.environ[FILE]).write_text("".join(rows), "utf-8")

@@ -126,6 +126,17 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return None
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_pycollect_makeitem(collector: pytest.Collector, name: str, obj: object) -> list | None:
+    """Nor does it build the thousands of cases of tests that have no quick one."""
+    if run_of(collector.config) != QUICK or not name.startswith("test_"):
+        return None
+    for mark in getattr(obj, "pytestmark", ()):
+        if mark.name == SLOW or (mark.name == "sweep" and not mark.kwargs.get("quick")):
+            return []
+    return None
+
+
 @pytest.hookimpl(tryfirst=True)  # before -m deselects
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     run = run_of(config)

@@ -206,6 +206,7 @@ class Execution:
         if self.excerpt is not None:
             trace = self.excerpt.applied(trace)
             self.options = _with_options_of(self.excerpt, self.options)
+        self._as_read = trace
         if not self.options.monitors:
             trace = without_record_keys(trace)
         model = self.options.model or trace.run.model
@@ -377,3 +378,8 @@ class Execution:
         index = self.program_order.index
         from_start = (process[sends] == process[start]) & (index[sends] >= index[start])
         return int(receives[from_start][-1]) if from_start.any() else None
+
+
+def trace_as_read(execution: Execution) -> Trace:
+    """Returns the trace before it was prepared for the checks, with all keys of its records."""
+    return execution._as_read

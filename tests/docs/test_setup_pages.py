@@ -30,11 +30,21 @@ def installed(name):
 
 def test_the_readme(tmp_path):
     page = installed("README.md")
-    example, main_job, tests, *_ = commands(page)
-    assert "VIOLATED" in example.shown
+    main_job, result, example, _, tests = commands(page)
+    assert "HOLDS" in result.shown and "VIOLATED" in example.shown
     assert "simulate" in main_job.line and tests.line == "true && pytest -q"
     steps = list(follow(page.replace(tests.line, "true"), tmp_path))
-    assert len(steps) == 6 and all(shows(command.shown, output) for command, output in steps), steps
+    assert len(steps) == 5 and all(shows(command.shown, output) for command, output in steps), steps
+    assert "run.parquet" in (tmp_path / "report.html").read_text("utf-8")
+
+
+def test_each_command_in_the_readmes_table_finds_a_bug_of_its_subject(tmp_path):
+    lines = re.findall(r"\| `(tracekit .*)` \|", installed("README.md"))
+    models = [f"consistency.{model}" for model in ("causal", "eventual", "linearizable")]
+    checks = ["clock.vector", *models, "snapshot.chandy-lamport", "raft.commit-current-term"]
+    for line, check in zip(lines, checks, strict=True):
+        done = shell(line, tmp_path)
+        assert done.returncode == 1 and re.search(rf"VIOLATED +{check}\s", done.stdout), done.stdout
     assert "raft-lost-entry" in (tmp_path / "report.html").read_text("utf-8")
 
 

@@ -6,20 +6,15 @@ import shlex
 
 import pytest
 
-from tests.case_manifests import CASES
+from tests.case_manifests import CASES, truth_of
 from tests.inputs.read.descriptions.support import write
 from tests.laws.command import run
 from tests.laws.drafted import PROSE, planted
 from tracekit.inputs.whole.many_files import draft_for
 
-OPEN = [
-    case for case in CASES if case["exit"] in ([0, 3], [1, 3]) and "--follow" not in case["run"]
-]
-CORRECT = [
-    case
-    for case in CASES
-    if case["exit"] in (0, [0], [0, 3], [0, 2, 3]) and "--follow" not in case["run"]
-]
+KNOWN = [case for case in CASES if truth_of(case) is not None and "--follow" not in case["run"]]
+OPEN = [case for case in KNOWN if case["exit"] not in (0, 1, 2)]
+CORRECT = [case for case in KNOWN if truth_of(case) == 0]
 RUNNABLE = re.compile(r"(?:^|: )(?:tracekit analyze (?P<command>.*)|(?P<options>--.*?)(?:, .*)?)$")
 UNTRUE = (
     "if these templates are right, or once you have corrected them: ",
@@ -97,7 +92,7 @@ def after_advice(arguments, folder, scratch, capsys):
 @pytest.mark.parametrize("case", OPEN, ids=lambda case: case["name"])
 def test_following_the_advice_for_a_case_gives_its_verdict(case, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
-    assert after_advice(case["run"], case["folder"], tmp_path, capsys) in case["exit"]
+    assert after_advice(case["run"], case["folder"], tmp_path, capsys) in (truth_of(case), 3)
 
 
 @pytest.mark.sweep(slow=3)

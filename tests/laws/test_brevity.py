@@ -58,9 +58,7 @@ def render_checks(*checks: CheckResult) -> str:
 
 
 @pytest.mark.sweep(quick=6, slow=60)
-@pytest.mark.parametrize(
-    "case", [case for case in CASES if case["exit"] != 2], ids=lambda case: case["name"]
-)
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_nothing_is_said_twice_and_verbose_leaves_nothing_out(
     case: dict[str, Any], analyze: Analyze, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

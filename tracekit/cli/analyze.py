@@ -206,7 +206,7 @@ Exit codes:
     "--expect",
     metavar="MODEL|LEVEL",
     help=(
-        "Require a consistency model, such as sequential or causal, "
+        "Require a consistency model, such as strong (linearizable), causal or eventual, "
         "along with all the weaker models that it implies. "
         "Or require an isolation level, such as serializable, whose single check also reports the "
         "anomalies of weaker levels. No other model or level is then required, "

@@ -83,11 +83,11 @@ def _metadata_cell(trace: Trace) -> str:
     """Returns the metadata that a verdict can depend on, or an empty string if there is none."""
     metadata = metadata_of(trace)
     names = ["tracekit.run", "tracekit.set_aside"]
-    if EXCERPT in trace.run.other:
-        names.append("tracekit.processes")
     kept = {name: json.loads(metadata[name]) for name in names if name in metadata}
     if not any(kept.values()) and "tracekit.accounts" not in metadata:
         return ""
+    if "vclock" in trace or EXCERPT in trace.run.other:
+        kept["tracekit.processes"] = json.loads(metadata["tracekit.processes"])
     accounts = [_without_examples(one).to_json() for one in original_accounts(trace.accounts)]
     return json.dumps({**kept, "tracekit.accounts": accounts}, separators=(",", ":"))
 

@@ -601,6 +601,8 @@ def _bits(array: pa.Array, buffer: int) -> Bool:
 
 def matching(texts: pa.Array, pattern: str) -> Bool:
     """Returns which strings contain a match of an RE2 expression. O(characters)."""
+    if not len(texts):  # Arrow compiles the expression in every call, which is most of a small one.
+        return np.zeros(0, np.bool_)
 
     def search(part: slice) -> Bool:
         return numbers_of(match_regex(texts[part], pattern))

@@ -23,10 +23,10 @@ from tracekit.analysis.ids.suggesting import SAMPLED_LINES, suggest_per
 from tracekit.analysis.result import RunResult
 from tracekit.base import shell
 from tracekit.errors import TracekitError
-from tracekit.execution import Execution
+from tracekit.execution import Execution, trace_as_read
 from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.settings import Settings
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, is_converted
 
 MIN_REPEATED = 3
 
@@ -46,7 +46,9 @@ def check_with_ids(
     rules = name_rules(settings.rule)
     if progress:
         progress("ids", 0, len(rules) + 1)
-    stories = _read_stories(execution.trace, settings)
+    # The stored keys of a converted log stand in for its lines.
+    trace = trace_as_read(execution) if is_converted(execution.trace) else execution.trace
+    stories = _read_stories(trace, settings)
     patterns = tuple(
         pattern
         for pattern in settings.check

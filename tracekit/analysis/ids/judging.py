@@ -101,7 +101,7 @@ class Judge:
         unmatched = [phrase for step in self.steps for phrase in step.unmatched]
         if not unmatched or not any(log.lacks_wording for log in self.journal.logs):
             return None
-        text = f'no event has "{unmatched[0]}", but its line may have; analyze the original logs'
+        text = f'no event has "{unmatched[0]}", but the original logs may; analyze those instead'
         return Statement(Why.INPUT_SKIPPED, text)
 
     def _question_step(self, step: StepLines, may_match_nothing: bool) -> None:

@@ -225,7 +225,8 @@ def _describe_losses(trace: Trace) -> str:
 
 
 def _read_field(trace: Trace, key: str) -> pa.Array:
-    spellings = (name for name in trace.columns if re.fullmatch(spell_key(key), name))
+    any_spelling = f"(?:{RECORD_KEY})?(?:{spell_key(key)})"
+    spellings = (name for name in trace.columns if re.fullmatch(any_spelling, name))
     aliases = ["span.trace"] if re.fullmatch(spell_key(key), "trace_id") else []
     return pc.coalesce(
         *(_texts(trace, name) for name in (column_name(key), key, *spellings, *aliases))

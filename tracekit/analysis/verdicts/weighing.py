@@ -78,6 +78,8 @@ ALWAYS_MATTER = ("f", "smr.command", "raft.vote")
 about."""
 MAX_SIFTED = 10_000
 """Among this many violations of a drafted log, one is looked for that is not in doubt."""
+ADVICE_S = 2.0
+"""The budget for trying a command before it is suggested."""
 MAY_BE_MISREAD = "The log may have been misread"
 
 
@@ -128,7 +130,8 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return reads(result.check, (field,))
 
     def is_confirmed(described: Trace) -> bool:
-        other = Execution(described, execution.options)
+        budget_s = min(execution.options.budget_s, ADVICE_S)
+        other = Execution(described, replace(execution.options, budget_s=budget_s))
         again = weigh(judge(other, {result.check}), other, judge)
         return any(one.violations for one in again if one.check == result.check)
 

@@ -122,3 +122,16 @@ def test_a_number_that_only_jumps_is_not_a_clock(tmp_path):
     assert not analyze(tmp_path, {"bank.csv": rows}).violations
     rows[0] = rows[0].replace("balance", "lamport")
     assert analyze(tmp_path, {"bank.csv": rows})["clock.lamport"].violations
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(("calls", "other_lines", "code"), [
+    ("w1 generated id 4/w2 generated id 4", 8, 3),
+    ("w1 generated id 4/w2 generated id 4", 0, 1),
+    ("w1 generated id 3/w1 generated id 4/w2 generated id 4", 8, 1),
+    ("w1 enqueued job 1/w1 dequeued job 7", 8, 3),
+    ("w1 enqueued job 1/w1 dequeued job 1/w1 dequeued job 1", 8, 1),
+    ("/".join(f"w1 enqueued job {k}/w1 dequeued job 9{k}" for k in range(5)), 0, 3),
+])  # fmt: skip
+def test_a_queue_or_generator_is_accused_if_it_was_seen_to_work(tmp_path, calls, other_lines, code):
+    assert check(tmp_path, calls + "/w1 the weather is fine" * other_lines).exit_code == code

@@ -152,7 +152,7 @@ def _read(
         guesses.made += dict.fromkeys(fields.doubt_headers(number))
         if not mapping.drafted:
             guesses.made += doubt_long_names(description, guesses)
-            guesses.made += offer_statuses(description, guesses)
+            guesses.made += offer_statuses(description, own, guesses)
             guesses.made += doubt_endings(description, matches)
         if len(rows := near_rows[fields.runs[near_rows] == number]):
             read_all = partial(_read_one, partial(reread, reads_near_misses=True), number, mapping)

@@ -11,7 +11,7 @@ is no known outcome, is read both ways. One worker's log may have only `queued` 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -25,6 +25,7 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import read_if_possib
 from tracekit.inputs.read.descriptions.outcomes import matches_stated
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.guesses import Alternative, Guess, guesses_among
@@ -36,7 +37,7 @@ STATED = "stated"
 """The fact that lists the words of settings such as `fail_if`."""
 
 
-def offer_statuses(description: Description, guesses: Guesses) -> Iterator[Guess]:
+def offer_statuses(description: Description, events: Events, guesses: Guesses) -> Iterator[Guess]:
     """Yields a guess for each field that may hold data, to be settled by `settle_statuses`."""
     names = [name for event in description.events for name in description.status_names(*event)]
     clauses = [clause for line in description.lines for clause in line.clauses]
@@ -53,8 +54,12 @@ def offer_statuses(description: Description, guesses: Guesses) -> Iterator[Guess
         )
         chosen = f"`{name}` says whether a call succeeded"
         declare = f"rename `{name}` to `outcome`"
-        facts = {STATUS: name, STATED: stated}
-        yield Guess(Assumed.READER, chosen, "assumed", declare, [other], **facts)
+        guess = partial(Guess, Assumed.READER, chosen, "assumed", declare)
+        if not description.has_transactions:
+            yield guess([other], **{STATUS: name, STATED: stated})
+        elif evidence := _find_sign_of_data(name, stated, events.column):
+            # A transaction does not keep its statements' fields, so the run cannot settle this.
+            yield guess([replace(other, evidence=evidence)])
 
 
 def _with_data_field(line: Line, name: str) -> Line:
@@ -66,21 +71,24 @@ def settle_statuses(run: Trace) -> Trace:
     offered = [guess for guess in guesses_among(run.inferred) if STATUS in guess.facts]
     if not offered:
         return run
+
+    def column(name: str) -> Values:
+        return Values.of_column(run.get(name), len(run))
+
     inferred = [phrase for phrase in run.inferred if phrase not in offered]
     for guess in offered:
-        if evidence := _find_sign_of_data(guess, run):
+        if evidence := _find_sign_of_data(guess.facts[STATUS], guess.facts[STATED], column):
             others = [replace(other, evidence=evidence) for other in guess.alternatives]
             inferred.append(guess.with_alternatives(others))
     return replace(run, inferred=tuple(inferred))
 
 
-def _find_sign_of_data(guess: Guess, run: Trace) -> str:
+def _find_sign_of_data(name: str, stated: Sequence[str], column: Callable[[str], Values]) -> str:
     """Returns a clause that says why a field may not be an outcome, or an empty string."""
-    labels = Values.of_column(run.get(OUTCOME_WORD), len(run))
-    statuses = Values.of_column(run.get(guess.facts[STATUS]), len(run))
-    statuses = statuses.only(labels.present).without_unused()
+    labels = column(OUTCOME_WORD)
+    statuses = column(name).only(labels.present).without_unused()
     words = statuses.labels
-    is_stated = any(matches_stated(word, one) for one in guess.facts[STATED] for word in words)
+    is_stated = any(matches_stated(word, one) for one in stated for word in words)
     if is_stated or any(map(is_success_of_call, words)):
         return ""
     if has_meaning(labels, Meaning.OK, Meaning.PRESUMED_OK)[statuses.present].all():
@@ -92,11 +100,11 @@ def _find_sign_of_data(guess: Guess, run: Trace) -> str:
     is_miss = statuses.map(str.lower).among(("miss",))
     if has_meaning(labels, Meaning.PRESUMED_FAIL)[is_miss].any():
         return "a write that misses a cache can still succeed"
-    if has_meaning(labels, Meaning.PRESUMED_NIL)[is_miss].any() and _stores_filler(run):
+    if has_meaning(labels, Meaning.PRESUMED_NIL)[is_miss].any() and _has_filler(column("value")):
         return "a read that misses a cache can still return a stored value such as 0"
     return ""
 
 
-def _stores_filler(run: Trace) -> bool:
-    values = Values.of_column(run.get("value"), len(run)).without_unused().distinct
-    return bool((matching(values, FILLER) & ~matching(values, PRINTED_NIL)).any())
+def _has_filler(values: Values) -> bool:
+    texts = values.without_unused().distinct
+    return bool((matching(texts, FILLER) & ~matching(texts, PRINTED_NIL)).any())

@@ -1,7 +1,8 @@
-"""Runs the quick tests in a fresh environment with the lowest version of each dependency that
-pyproject.toml allows.
+"""Runs tests in a fresh environment, with the lowest or the newest version of each dependency.
 
-python -m tests.lowest_versions FOLDER [ARGUMENTS OF PYTEST]
+python -m tests.versions lowest|newest FOLDER [ARGUMENTS OF PYTEST]
+
+The environment has the Python that runs this script. The newest libraries need the newest Python.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ def lowest_versions() -> list[str]:
     return [need.replace(">=", "==") for need in needs if ";" not in need]  # for all platforms
 
 
-def main(folder: Path, tests: list[str]) -> int:
+def main(pins: list[str], folder: Path, tests: list[str]) -> int:
     """Creates the environment in a folder, and returns pytest's exit code."""
     venv.create(folder, with_pip=True)
     programs = folder.absolute() / ("Scripts" if sys.platform == "win32" else "bin")
@@ -53,7 +54,7 @@ def main(folder: Path, tests: list[str]) -> int:
         "-e",
         f"{ROOT}[test]",
     ]
-    if code := subprocess.run([*install, *lowest_versions()]).returncode:
+    if code := subprocess.run([*install, *pins]).returncode:
         return code
     environment = os.environ | {"PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
     command = [python, "-m", "pytest", "-q", "-m", "", *(tests or QUICK.split())]
@@ -61,4 +62,9 @@ def main(folder: Path, tests: list[str]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]), sys.argv[2:]) if sys.argv[1:] else __doc__)
+    match sys.argv[1:]:
+        case ["lowest", folder, *tests]:
+            sys.exit(main(lowest_versions(), Path(folder), tests))
+        case ["newest", folder, *tests]:
+            sys.exit(main([], Path(folder), tests))
+    sys.exit(__doc__)

@@ -1,0 +1,127 @@
+"""Converting to one of our own formats may lose a verdict, but never gains or swaps one."""
+
+import pytest
+
+from tests.case_manifests import CASES
+from tests.inputs.read.descriptions.support import HOLDS, UNKNOWN, VIOLATED, command, write
+from tests.laws.command import run
+
+FORMATS = ("parquet", "jsonl", "csv")
+READING = ("--line", "--from", "--order", "--repeats")
+ABOUT_FILES = ("--join", "--separate", "--follow", "--horizon", "--baseline")
+FLAGS = ("--join", "--separate", "--follow", "--complete")
+DECIDED = ("holds", "violated")
+BY_NAME = {case["name"]: case for case in CASES}
+NEEDING_METADATA = [
+    "control-convert-batches",
+    "control-convert-loop-of-errors",
+    "control-convert-rule-on-a-dropped-line",
+    "asks-again-and-again",
+    "batch-as-one-command",
+    "compose-prints-one-container-after-another",
+    "d7fd5bf-recorded-causal",
+    "maelstrom-wants-every-call-answered-checked",
+    "marker-never-arrives-checked",
+]
+
+
+def split_arguments(arguments):
+    """Returns those for `convert`, and those that choose the checks."""
+    reading = []
+    checking = ["--no-config"]  # Settings and baselines go by the names of files.
+    words = iter(arguments)
+    for word in words:
+        if not word.startswith("--"):
+            reading.append(word)
+            continue
+        option = [word] if word in FLAGS else [word, next(words)]
+        if word in READING:
+            reading += option
+        elif word not in ABOUT_FILES:
+            checking += option
+    return reading, checking
+
+
+def verdicts_of(result):
+    checks = result.get("checks", ())
+    return {(one["check"], one["verdict"]) for one in checks if one["verdict"] in DECIDED}
+
+
+def assert_nothing_is_gained(arguments, folder, capsys):
+    reading, checking = split_arguments(arguments)
+    code, original = run([*reading, *checking, "--join"], capsys)
+    codes = set()
+    for suffix in FORMATS:
+        path = folder / f"converted.{suffix}"
+        status, output = command("convert", *reading, "-o", str(path))
+        if status != 0:
+            assert status == 2 and not path.exists(), output
+            return
+        new_code, converted = run([path, *checking], capsys)
+        assert new_code in (code, UNKNOWN), suffix
+        assert verdicts_of(converted) <= verdicts_of(original), suffix
+        codes.add(new_code)
+    assert len(codes) == 1, "the three formats differ"
+
+
+@pytest.mark.sweep(slow=80)
+@pytest.mark.parametrize("more", [(), ("--check", "progress")], ids=["as-stored", "progress"])
+@pytest.mark.parametrize("name", BY_NAME)
+def test_a_stored_case_gains_no_verdict(name, more, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(BY_NAME[name]["folder"])
+    assert_nothing_is_gained([*BY_NAME[name]["run"], *more], tmp_path, capsys)
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("name", NEEDING_METADATA)
+def test_a_case_that_needs_more_than_its_events_gains_none(name, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(BY_NAME[name]["folder"])
+    assert_nothing_is_gained(BY_NAME[name]["run"], tmp_path, capsys)
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.usefixtures("in_own_folder")
+@pytest.mark.parametrize("suffix", FORMATS)
+@pytest.mark.parametrize(("last", "rule", "before", "after"), [
+    ("charged id=o-2 by card", "charged at most once", HOLDS, HOLDS),
+    ("charged id=o-2 by card", "queued followed by charged", HOLDS, HOLDS),
+    ("charged id=o-1 by cash", "charged at most once", VIOLATED, VIOLATED),
+    ("charged id=o-2 by voucher", "never voucher", VIOLATED, VIOLATED),
+    ("charged id=o-2 by card note=refunded", "never refunded", VIOLATED, VIOLATED),
+    ("charged id=o-2 by card and refunded", "never refunded", VIOLATED, UNKNOWN),
+    ("charged id=o-2 by card", "never means", HOLDS, UNKNOWN),
+    ("id=o-1 charged by hand", "charged at most once", VIOLATED, UNKNOWN),
+    ("id=o-2 charged by hand", "queued followed by charged", HOLDS, UNKNOWN),
+])  # fmt: skip
+def test_a_rule_decides_only_by_what_was_kept(last, rule, before, after, suffix):
+    log = f"queued id=o-1 / charged id=o-1 by card / queued id=o-2 / {last}"
+    timed = [f"10:00:0{second} {line}" for second, line in enumerate(log.split(" / "))]
+    reading = write({"charged.log": " / ".join(timed)})
+    reading += ["--line", "queued => event name=queued"]
+    reading += ["--line", "charged id={id} by {means} => event name=charged"]
+    reading += ["--line", "by hand => ignore"]
+    checking = ["--per", "id", "--rule", rule, "--complete"]
+    assert command("analyze", *reading, *checking)[0] == before
+    command("convert", *reading, "-o", f"run.{suffix}")
+    assert command("analyze", f"run.{suffix}", *checking)[0] == after
+
+
+@pytest.mark.slow
+def test_converting_again_forgets_nothing(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(BY_NAME["control-convert-loop-of-errors"]["folder"])
+    source = "run.log"
+    for suffix in FORMATS:
+        target = str(tmp_path / f"run.{suffix}")
+        command("convert", source, "-o", target)
+        source = target
+        code, result = run([source, "--check", "progress"], capsys)
+        assert code == UNKNOWN
+        assert [one["source"] for one in result["trace"]["inputs"]] == ["run.log", f"run.{suffix}"]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("in_own_folder")
+def test_a_csv_file_holds_the_accounts_of_many_logs():
+    logs = write({f"{'node' * 50}{term}.log": f"leads {term}" for term in range(1, 400)})
+    command("convert", *logs, "--line", "leads {term} => leader", "-o", "run.csv")
+    assert command("analyze", "run.csv")[0] == HOLDS
