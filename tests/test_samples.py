@@ -32,15 +32,20 @@ def test_the_manifest_names_every_file() -> None:
     assert named == {path.name for path in FOLDER.glob("*.parquet")} == set(SAMPLES)
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("entry", MANIFEST, ids=lambda e: e["path"])
-def test_a_sample(entry: dict[str, Any]) -> None:
+def test_a_sample_is_what_its_generator_makes(entry: dict[str, Any]) -> None:
     trace = read_parquet(FOLDER / entry["path"])
     again = SAMPLES[entry["path"]].make()
     assert to_table(again).equals(to_table(trace), check_metadata=True), (
         "python sample_traces/generate.py makes it anew"
     )
+
+
+@pytest.mark.parametrize("entry", MANIFEST, ids=lambda e: e["path"])
+def test_a_sample(entry: dict[str, Any]) -> None:
     result = result_of(Path(entry["path"]).stem)
-    assert (str(result.verdict), result.exit_code, len(trace)) == (
+    assert (str(result.verdict), result.exit_code, result.trace.events) == (
         entry["verdict"],
         entry["exit_code"],
         entry["events"],

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -62,7 +63,12 @@ def test_a_csv_round_trip_keeps_every_value_that_cells_can_hold(
     again, left_out = written(trace, "tracekit-csv", tmp_path_factory.mktemp("r"))
     # only a file without rows has no place for it
     lost = trace.set_aside.count - again.set_aside.count
-    assert len(left_out) == (trace.run.to_json() != "{}") + bool(lost) and not (lost and len(trace))
+    if len(trace):
+        assert not left_out and not lost
+        assert replace(again.run, coverage=trace.run.coverage) == trace.run
+        assert trace.run.coverage.items() <= again.run.coverage.items()
+    else:
+        assert bool(left_out) == (trace.run.to_json() != "{}" or bool(lost))
     assert len(again) == len(trace)
     for row in range(len(trace)):
         assert again.event(row) == trace.event(row)

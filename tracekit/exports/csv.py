@@ -36,8 +36,8 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     """
     nested = {name: _nested(name, column, trace) for name, column in trace.columns.items()}
 
-    metadata = _metadata_cell(trace) if len(trace) else ""
-    if metadata:
+    metadata = _metadata_cell(trace)
+    if metadata and len(trace):
         nested[CSV_METADATA] = lambda start, end: pa.array(
             [None if start else metadata, *[None] * (end - start - 1)], pa.string()
         )
@@ -67,6 +67,8 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         writer.close()
 
     write_whole(path, table)
+    if metadata and not len(trace):
+        return ("the metadata, which a CSV file without rows cannot store",)
     return ()
 
 

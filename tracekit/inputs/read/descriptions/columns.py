@@ -30,6 +30,7 @@ from tracekit.trace.columns import matching
 
 COLUMN_NAME = re.compile(r"(?:[A-Za-z_@#][A-Za-z_@.()/-]*(?: [A-Za-z_()/-]+){0,3}\d?)?")
 OBJECT = r'(?P<object>\{\s*".*\})'
+FEW_LINES = 1000
 MAX_KEYS = 64
 NULL = "null"
 
@@ -159,6 +160,9 @@ def _from_json(objects: pa.Array, names: Collection[str]) -> dict[str, Values]:
 
 
 def _from_pairs(texts: pa.Array, name: str) -> Values:
+    # A sample of every log is searched for each name of a time, and lacks nearly all of them.
+    if len(texts) <= FEW_LINES and not pc.match_substring(texts, name).true_count:
+        return Values.absent(len(texts))
     cells = pc.cast(values_of_key(texts, name), pa.string())
     values = unquote(column_of(cells, is_bulk=False, keeps_spaces=True))
     if values.present.all():
