@@ -318,7 +318,7 @@ class TestLines:
             capped("analyze run.jsonl --max-memory 600MB"), "TK114", "write one event on each line"
         )
 
-    @pytest.mark.sweep(quick=2)
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("name", LOGS)
     def test_an_event_at_the_end_of_a_long_line_counts_as_in_a_short_one(self, name: str) -> None:
         log = LOGS[name]
@@ -335,6 +335,7 @@ class TestLines:
         save({"run.jsonl": FRESH + b"classpath " + b"/opt/lib/a.jar:" * 1000 + b"\n"})
         assert run("analyze run.jsonl")[0] == 0
 
+    @pytest.mark.slow
     def test_a_huge_heading_is_an_error(self) -> None:
         save(
             {
@@ -381,7 +382,7 @@ class TestNesting:
         code, output = capped("analyze past")
         assert run("analyze at")[0] == 1 and code == 3 and TOO_DEEP in output
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize(
         "name", [name for name, log in LOGS.items() if log.can_fail and name != "mapped-pages"]
     )

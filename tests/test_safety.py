@@ -139,7 +139,7 @@ class TestHostileStrings:
         with pytest.raises(TracekitError, match="at most 4000 characters"):
             read_trace(tmp_path / "x.log")
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize("field", ['vclock = "x"', 'time_ns = { column = "x", unit = "ms" }'])
     def test_a_long_value(self, tmp_path: Path, field: str) -> None:
         values = ["a=1" if "vclock" in field else "5", "1" * 10**6 + "!"]

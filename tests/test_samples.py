@@ -58,6 +58,7 @@ def test_a_sample(entry: dict[str, Any]) -> None:
         assert result.exit_code == 1
 
 
+@pytest.mark.sweep(quick=67)
 @pytest.mark.parametrize("entry", MANIFEST, ids=lambda e: e["path"])
 def test_a_sample_is_small_enough_to_read(entry: dict[str, Any]) -> None:
     assert entry["events"] <= 1500

@@ -13,6 +13,8 @@ from tracekit.inputs.recognize.signatures import SIGNATURES
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.parquet import write_parquet
 
+pytestmark = pytest.mark.slow
+
 MAX_MODULES = 325
 """How many of tracekit's modules and packages a small history may import. A module takes about
 half a millisecond."""
@@ -27,7 +29,6 @@ SLOW_TO_IMPORT = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("format", ["jepsen-edn", "jepsen-log", "tracekit-jsonl", "parquet"])
 def test_a_small_history_imports_only_its_reader_and_its_checks(
     format: str, tmp_path: Path
@@ -56,7 +57,6 @@ def test_a_small_history_imports_only_its_reader_and_its_checks(
     assert sum(name.startswith("tracekit.") for name in loaded) <= MAX_MODULES
 
 
-@pytest.mark.slow
 def test_asserting_on_a_list_of_calls_imports_nothing_slow() -> None:
     histories = [
         [("a", "write", "x", 1, 0, None), ("b", "read", "x", 1, 2, 3), ("b", "read", "x", 1, 4, 5)],

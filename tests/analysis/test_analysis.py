@@ -133,6 +133,7 @@ class TestRequiredChecks:
             "measured breaches never fail, but nothing required was examined"
         )
 
+    @pytest.mark.slow
     def test_a_claim_that_names_no_check_does_not_pass(self) -> None:
         result = analyze(built(CLOCKED, Run(claims=("clock.lamport", "clock.lamprot"))))
         verdicts = {c.check: c.verdict for c in result.required}
@@ -234,7 +235,7 @@ class TestPages:
         assert 4 < len(checks()[name].reference) < 200
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [[], CLOCKED, BROKEN], ids=["nothing", "healthy", "broken"])
 def test_the_json_is_the_contract(rows: list[dict[str, Any]]) -> None:
     out = json.loads(json.dumps(analyze(built(rows)).to_json()))

@@ -7,6 +7,7 @@ import tracekit
 LINES = ["{process} sets {value} => write took=0", "{process} sees {value} => read? took=0"]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["sequential", "causal-convergence", "causal-memory"])
 @pytest.mark.parametrize(("reads", "exit_code"), [("12", 0), ("21", 1), ("", 3)])
 def test_one_writer_and_one_reader(model, reads, exit_code, tmp_path):

@@ -104,6 +104,7 @@ def test_a_named_check_without_its_declaration_is_unknown(name):
     assert result.exit_code == 3 and "declare" in result[name].reasons[0]
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", ["channel.*", "clock", "timing.leaders", "theory.system-model"])
 def test_a_glob_or_a_pure_measurement_needs_no_declaration(name):
     assert tracekit.analyze("raft-healthy", check=[name, "channel.delivery"]).exit_code == 0

@@ -60,6 +60,7 @@ def test_a_task_that_is_not_delivered_is_run_again(failure: str) -> None:
     assert computed_by_parent(f"if in_worker and number % 10 == 5: {failure}") == [0, 5, 15, 25, 35]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "failure", ["raise MemoryError", "os.kill(os.getpid(), 9)", "raise SystemExit"]
 )

@@ -120,6 +120,7 @@ def test_the_adversary_prevents_a_decision_for_as_long_as_asked(nodes: int) -> N
     assert facts["decided"] == 0 and facts["undecided_rounds"] >= 60
 
 
+@pytest.mark.slow
 def test_a_bound_on_delays_or_a_coin_brings_a_decision() -> None:
     bound = {"coin": "coordinator", "scheduler": "undecided"}
     assert decisions(60, network="partial-sync", **bound)["decided"] > 0

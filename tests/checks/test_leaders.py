@@ -131,7 +131,7 @@ def test_each_group_has_its_own_leaders() -> None:
     assert not result.remarkable
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "expected"),
     [

@@ -121,6 +121,7 @@ def test_an_inevitable_predicate_gets_the_expected_verdict(
     assert next(c for c in result.required if c.check == "predicate.inevitable").verdict is verdict
 
 
+@pytest.mark.slow
 def test_an_undecidable_predicate_is_unknown() -> None:
     builder = TraceBuilder([f"n{i}" for i in range(8)])
     for step in range(10):
@@ -146,6 +147,7 @@ def test_a_mistake_points_at_its_column() -> None:
     assert caught.value.code == "TK304"
 
 
+@pytest.mark.slow
 def test_skipped_or_unrecorded_events_leave_a_predicate_undecided() -> None:
     bad_row = SetAside("row 9", "the row has no known kind", "x")
     bad_field = SetAside("row 9", "raft.role is no text", "x", "raft.role")

@@ -34,6 +34,7 @@ def test_the_remark_describes_the_system_model_of_a_recording(events: str, said:
     assert remark(recording(events)) == said
 
 
+@pytest.mark.slow
 def test_crashes_of_a_simulated_run_are_counted_as_its_events_do() -> None:
     trace = protocols()["raft"].simulate(Simulation(5, 2, faults=("crash",), operations=400), None)
     facts = checks()["theory.system-model"].run(Execution(trace), Options()).facts

@@ -42,6 +42,7 @@ def results(phrase):
     return dict(re.findall(r"(?m)^tracekit explain (\S+)\n    (.*)", output))
 
 
+@pytest.mark.slow
 def test_each_listed_topic_opens_its_own_page():
     names = re.findall(r"(?m)^  (\S+)  ", explain())
     pages = [page for section in contents().values() for page in section]
@@ -98,6 +99,7 @@ def test_a_former_guide_opens_the_page_that_has_its_text(name, heading, form):
     assert heading in explain(form.format(name)).splitlines()
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("phrase", "best"),
     [("pgbouncer", "real-systems"), ("Kernel Cache", "installation"), ("GitLab", "ci")],
@@ -117,11 +119,13 @@ def test_a_search_for_a_common_word_stays_short():
     assert max(map(len, output.splitlines())) <= width()
 
 
+@pytest.mark.slow
 def test_a_word_that_is_nearly_a_name_suggests_the_name_too():
     assert "did you mean: verdicts" in run("verdict")
     assert "did you mean: consistency.linearizable" in run("linearizability")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("typo", "name"), [("stale-rea", "stale-read"), ("verdcts", "verdicts"), ("shrnk", "shrink")]
 )
@@ -130,6 +134,7 @@ def test_a_misspelled_name_is_an_error_with_a_suggestion(typo, name):
         run(typo)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("phrase", ["xyzzy", "TK999", "", " ", "-", ".*", "a(["])
 def test_a_word_that_no_page_has_is_an_error(phrase):
     with pytest.raises(TracekitError, match="unknown topic") as raised:
@@ -165,7 +170,7 @@ def test_a_name_that_is_also_a_page_points_to_it():
     assert "see also: tracekit explain reference/formats/shiviz\n" in explain("shiviz")
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=6)
 @pytest.mark.parametrize("name", manual())
 def test_rendering_leaves_no_markup_and_cuts_off_no_text(name):
     page = read_page(name)

@@ -9,6 +9,8 @@ import pytest
 
 from tests.cli.conftest import Run
 
+pytestmark = pytest.mark.slow
+
 N1 = """
 {"tracekit.version":1,"tracekit.run":{"system":"by hand","n":3,"claims":["raft.*","channel.delivery"]}}
 {"process":"n1","kind":"internal","name":"raft.init","raft.term":0,"raft.role":"follower","raft.vote":"","raft.commit":0,"raft.last_index":0,"raft.last_term":0,"raft.voters":["n1","n2","n3"]}
@@ -69,14 +71,12 @@ def analyzed(tracekit: Run, tmp_path: Path, *logs: str) -> tuple[int, dict[str, 
     return done.returncode, {check["check"]: check["verdict"] for check in result["checks"]}
 
 
-@pytest.mark.slow
 def test_a_run_that_keeps_the_rules_holds(tracekit: Run, tmp_path: Path) -> None:
     code, verdicts = analyzed(tracekit, tmp_path, N1, N2, N3)
     assert {verdicts[f"raft.{rule}"] for rule in EVERY_RULE} == {"holds"}
     assert code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "was", "becomes"),
     [

@@ -88,6 +88,7 @@ def test_the_brief_examples_are_valid(name: str) -> None:
         assert command.make_context(name, arguments).params["traces"]
 
 
+@pytest.mark.slow
 def test_neither_help_imports_anything_heavy() -> None:
     calls = [
         f"tracekit_command.main({[name, flag]}, standalone_mode=False)"

@@ -276,6 +276,7 @@ def test_a_trace_too_large_for_memory_is_refused_before_it_is_read(
             read_trace(path, "tracekit-jsonl" if path is packed else None)
 
 
+@pytest.mark.slow
 def test_named_vector_clocks_with_one_process_per_request_are_refused(tmp_path: Path) -> None:
     names = [f"request-{i}" for i in range(30_000)]
     clocks = pa.array([[(name, 1)] for name in names], pa.map_(pa.string(), pa.int64()))

@@ -50,6 +50,7 @@ def test_a_suggested_command_can_be_pasted(run):
     assert run(*suggested)[0] == 0
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("lines", [LINE, [LINE], {TEMPLATE: "leader"}])
 def test_python_takes_three_spellings(lines, run):
     assert analyze("a.log", lines=lines).exit_code == 1
@@ -61,7 +62,7 @@ def test_python_refuses_other_values(lines, run):
         analyze("a.log", lines=lines)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

@@ -108,13 +108,14 @@ def test_every_command_is_tried():
     assert {line.split()[0] for line in LINES} == set(tracekit_command.list_commands(None))
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("line", LINES)
 def test_no_command_prints_a_ci_command(printed, line):
     output = "\n".join(printed(line))
     assert "error]" in output and not COMMAND.search(output)
 
 
+@pytest.mark.slow
 def test_data_keeps_its_values(printed):
     query = f"sql {FILE} 'select process from events limit 1' --format"
     assert json.loads(printed(f"{query} json").out) == [{"process": NAME}]

@@ -49,6 +49,7 @@ def test_many_runs_stop_at_the_first_violation_with_the_command_that_makes_it_ag
     assert read_parquet(replayed).digest == trace.digest
 
 
+@pytest.mark.slow
 def test_many_runs_that_hold(tmp_path: Path) -> None:
     path = tmp_path / "x.parquet"
     code, output = run(

@@ -6,8 +6,9 @@ import pytest
 
 from tests.manual import ROOT, shell
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_the_commands_name_the_replica_and_the_late_write(tmp_path):
     done = shell(
         f"python {ROOT}/docs/examples/store.py logs && tracekit analyze logs/*.log", tmp_path

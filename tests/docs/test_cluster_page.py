@@ -6,8 +6,9 @@ import pytest
 
 from tests.manual import ROOT, shell
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.skipif(not shutil.which("etcd"), reason="needs etcd")
 @pytest.mark.parametrize(
     ("token", "code", "phrase"), [("shop-staging", 1, "ID mismatch"), ("shop", 0, "failover from")]

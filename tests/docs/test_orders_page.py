@@ -6,8 +6,9 @@ import pytest
 
 from tests.manual import ROOT, follow, shows
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed")
 def test_two_commands_lead_from_a_double_charge_to_the_repair(tmp_path):
     pytest.importorskip("celery")

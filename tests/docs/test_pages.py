@@ -14,6 +14,7 @@ from tracekit.execution import Execution
 from tracekit.registry import checks, checks_about
 
 
+@pytest.mark.sweep(quick=80)
 @pytest.mark.parametrize("name", checks())
 def test_a_page_has_all_its_parts(name: str) -> None:
     check = checks()[name]
@@ -33,6 +34,7 @@ def test_the_example_shows_what_the_check_finds(name: str) -> None:
     )
 
 
+@pytest.mark.slow
 def test_every_check_is_imported_for_its_example() -> None:
     for name, check in checks().items():
         events = check.page["Example"].partition("\n\n")[0]
@@ -40,6 +42,7 @@ def test_every_check_is_imported_for_its_example() -> None:
         assert name in checks_about(execution.topics), "list its topics in IMPORTED_FOR"
 
 
+@pytest.mark.slow
 def test_every_error_code_is_explained() -> None:
     root = Path(__file__).parents[2]
     sources = [

@@ -13,6 +13,8 @@ import pytest
 
 from tests.manual import ROOT, shell
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
@@ -21,7 +23,6 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
 def test_the_service_survives_a_kill(folder: Path) -> None:
     done = subprocess.run(
         [sys.executable, "run.py"], cwd=folder, capture_output=True, text=True, timeout=120

@@ -191,7 +191,7 @@ def test_a_diagram_that_cannot_fit_is_refused(tmp_path: Path) -> None:
 PAGE = (Path(__file__).parents[2] / "docs/guides/inspecting.md").read_text("utf-8")
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(("arguments", "said"), [
     *((command, "left out: ") for command in re.findall("^tracekit convert (.*)", PAGE, re.MULTILINE)),
     ("raft-lost-entry -o all.mmd", "TK241"),

@@ -38,7 +38,7 @@ def table(trace: Trace) -> tuple[Any, Any, str]:
     return arrow.schema, arrow.schema.metadata, repr(arrow.to_pylist())
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @settings(max_examples=80, deadline=None)
 @given(trace=traces())
 @pytest.mark.parametrize("name", ["parquet", "tracekit-jsonl"])
@@ -55,6 +55,7 @@ def test_a_round_trip_loses_nothing(
     )
 
 
+@pytest.mark.slow
 @settings(max_examples=80, deadline=None)
 @given(trace=traces())
 def test_a_csv_round_trip_keeps_every_value_that_cells_can_hold(
@@ -114,6 +115,7 @@ def told(value: Any) -> str:
     return {"nan": "NaN", "inf": "Infinity", "-inf": "-Infinity"}.get(text, text)
 
 
+@pytest.mark.slow
 @settings(max_examples=80, deadline=None)
 @given(rows=executions())
 def test_shiviz_keeps_happens_before(

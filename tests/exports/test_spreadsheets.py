@@ -48,7 +48,7 @@ def test_numbers_and_ordinary_text_are_left_alone() -> None:
     assert escape(pa.array(HARMLESS)).to_pylist() == HARMLESS
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("formula", FORMULAS)
 @pytest.mark.parametrize("field", ["process", "name", "x.texts"])
 def test_a_trace_has_no_formula_and_comes_back_unchanged(

@@ -59,7 +59,7 @@ def exit_code(calls, format="jsonl", mapping=(), **options):
     return tracekit.analyze("run", format=mapping, **options).exit_code
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("format", "mapping"), READERS)
 def test_a_stale_read_of_another_written_spelling_never_passes(format, mapping):
     for old, new in DOUBTFUL + DIFFERENT:
@@ -69,7 +69,7 @@ def test_a_stale_read_of_another_written_spelling_never_passes(format, mapping):
         assert exit_code([*writes, f"read x {new}"], format, mapping) == 0, old
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("format", "mapping"), READERS)
 def test_a_read_may_respell_the_only_matching_write(format, mapping):
     for written, read in RESPELLED:
@@ -78,6 +78,7 @@ def test_a_read_may_respell_the_only_matching_write(format, mapping):
         ), written
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("calls", "expected"),
     [
@@ -159,7 +160,7 @@ def test_spellings_that_matter_survive_shrinking(old, new):
         assert run(f"analyze small{option}.jsonl --no-config")[0] == 1, option
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("answer", "expected"), [("true", 1), ("false", 0)])
 def test_the_output_names_the_spellings_and_the_setting_that_decides(answer, expected):
     save_stale_read("1.1", "1.10")
@@ -186,6 +187,7 @@ def draw_calls(random, respell):
     return [*calls, "write z 7", "read z 7"]
 
 
+@pytest.mark.slow
 def test_a_correct_store_is_never_accused_however_it_prints_numbers(search):
     def with_two_decimals(value):
         return f"{float(value):.2f}" if value[0].isdigit() else value
@@ -240,6 +242,7 @@ def test_spellings_stay_apart_in_parts_and_while_following(old, new, monkeypatch
         assert follow_files(["run"])[0].exit_code == expected
 
 
+@pytest.mark.slow
 def test_a_forgotten_write_of_the_other_spelling_blocks_a_pass():
     others = [f"write x {number}" for number in range(2, 60)]
     lines = lines_of(["write x 1.1", *others, "write x 1.10", "read x 1.1"])
@@ -250,7 +253,7 @@ def test_a_forgotten_write_of_the_other_spelling_blocks_a_pass():
     assert result.exit_code == 3
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line", ['client=a op={} key=x value="{}" start_ms={} end_ms={}', 'a,{},x,"{}",{},{}']
 )

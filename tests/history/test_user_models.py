@@ -159,7 +159,7 @@ def test_states_that_may_change_are_refused(tmp_path: Path, text: str, says: str
     assert judge(calls(("a", "go", 3, 4)), written(tmp_path, fine)).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("body", ["while True: pass", "import time; time.sleep(60)"])
 def test_a_step_without_end_spends_the_budget_and_no_more(tmp_path: Path, body: str) -> None:
     text = f"class M:\n init = 0\n def step(self, state, f, argument, answer):\n  {body}"

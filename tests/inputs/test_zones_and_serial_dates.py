@@ -26,6 +26,7 @@ def hold(process, stamp, zone, hour, seconds):
     return f"{process}.log"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lines", [LOCK, pytest.param(None, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("stamp", [ISO, "Mon Jan 12 {} {} 2026", "{} {}"])
 def test_names_of_zones_are_read(stamp, lines):
@@ -37,6 +38,7 @@ def test_names_of_zones_are_read(stamp, lines):
         assert tracekit.analyze("both.log", lines=lines).exit_code == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("one", "other", "code"),
     [("CST", "CST", 1), ("CST", "IST", 3), ("CST", "UTC", 3), ("CET", "", 1), ("CET", "UTC+1", 1)],
@@ -51,6 +53,7 @@ def test_the_zone_of_a_value_is_not_that_of_its_line():
     assert tracekit.analyze([first, hold("w2", ISO, "UTC", 10, (3, 7))], lines=LOCK).exit_code == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("last", "stated", "guessed"), [(1, 1, 3), (2, 0, 0)])
 def test_serial_dates_do_not_pass_as_seconds(last, stated, guessed):
     calls = ["c1,write,x,1", "c2,read,x,1", "c1,write,x,2", f"c2,read,x,{last}"]

@@ -37,7 +37,7 @@ def runnable_steps(arguments, result):
             yield step, [*arguments, *shlex.split(match["options"])]
 
 
-@pytest.mark.sweep(quick=2, slow=120)
+@pytest.mark.sweep(quick=1, slow=121)
 @pytest.mark.parametrize("case", CORRECT, ids=lambda case: case["name"])
 def test_no_step_gives_a_correct_run_an_error_or_a_violation(case, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
@@ -47,7 +47,7 @@ def test_no_step_gives_a_correct_run_an_error_or_a_violation(case, monkeypatch, 
         assert run(arguments, capsys)[0] in allowed, step
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.usefixtures("in_own_folder")
 @pytest.mark.parametrize(
     ("last", "expected"), [("n2 runs 5 e", 0), ("n2 runs 5 x", 1), ("n2 leads 1", 1)]
@@ -88,7 +88,7 @@ def after_advice(arguments, folder, scratch, capsys):
     return run(arguments, capsys)[0]
 
 
-@pytest.mark.sweep(quick=3, slow=30)
+@pytest.mark.sweep(slow=33)
 @pytest.mark.parametrize("case", OPEN, ids=lambda case: case["name"])
 def test_following_the_advice_for_a_case_gives_its_verdict(case, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])

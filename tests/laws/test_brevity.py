@@ -57,7 +57,7 @@ def render_checks(*checks: CheckResult) -> str:
     return unwrap(render(replace(result_of("raft-healthy"), checks=required)))
 
 
-@pytest.mark.sweep(quick=6, slow=60)
+@pytest.mark.sweep(slow=66)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_nothing_is_said_twice_and_verbose_leaves_nothing_out(
     case: dict[str, Any], analyze: Analyze, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
@@ -92,6 +92,7 @@ def list_facts(run: dict[str, Any]) -> list[str]:
     return facts
 
 
+@pytest.mark.slow
 def test_a_draft_without_a_verdict_shows_nothing_that_it_guessed(analyze: Analyze) -> None:
     Path("run.log").write_text(LAB)
     output = analyze("run.log")
@@ -102,6 +103,7 @@ def test_a_draft_without_a_verdict_shows_nothing_that_it_guessed(analyze: Analyz
         assert guessed in verbose
 
 
+@pytest.mark.slow
 def test_a_violated_draft_shows_only_what_it_decided(analyze: Analyze) -> None:
     Path("run.log").write_text(LAB + RIVAL)
     output = analyze("run.log")
@@ -113,6 +115,7 @@ def test_a_violated_draft_shows_only_what_it_decided(analyze: Analyze) -> None:
         assert undecided in verbose
 
 
+@pytest.mark.slow
 def test_the_summary_names_no_undecided_check_of_a_draft(analyze: Analyze) -> None:
     Path("a.log").write_text(LAB)
     Path("b.log").write_text(LAB + RIVAL)
@@ -122,6 +125,7 @@ def test_the_summary_names_no_undecided_check_of_a_draft(analyze: Analyze) -> No
     assert "atomic-commit" not in summary
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "option", ["--check=atomic-commit", "--expect=sequential", "--check=progress"]
 )
@@ -131,6 +135,7 @@ def test_a_check_that_was_asked_for_says_why(option: str, analyze: Analyze) -> N
     assert re.search(rf"(?s)UNKNOWN +\S*{option.partition('=')[2]}.*why: ", output)
 
 
+@pytest.mark.slow
 def test_a_saved_draft_says_why(analyze: Analyze, capsys: pytest.CaptureFixture[str]) -> None:
     Path("run.log").write_text(LAB)
     with pytest.raises(SystemExit):
@@ -139,11 +144,13 @@ def test_a_saved_draft_says_why(analyze: Analyze, capsys: pytest.CaptureFixture[
     assert "why: " in analyze("run.log", "--from", "run.toml")
 
 
+@pytest.mark.slow
 def test_a_drafted_table_says_why(analyze: Analyze) -> None:
     Path("calls.csv").write_text("client,op,value,start,end\na,put,7,1,2\nb,put,8,3,4\n")
     assert "why: " in analyze("calls.csv")
 
 
+@pytest.mark.slow
 def test_a_failed_assertion_says_why_a_draft_is_undecided() -> None:
     Path("run.log").write_text(LAB)
     result = tracekit.analyze("run.log")
@@ -153,6 +160,7 @@ def test_a_failed_assertion_says_why_a_draft_is_undecided() -> None:
         result.raise_for_violation()
 
 
+@pytest.mark.slow
 def test_a_described_pass_leaves_out_routine_assumptions(analyze: Analyze) -> None:
     Path("a.log").write_text("09:00:01 put x 1\n")
     Path("b.log").write_text("09:00:02 got x 1\n")

@@ -29,13 +29,14 @@ def record(name, folder):
     return read_trace(folder / "run.parquet")
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", NAMES)
 def test_a_sample_keeps_its_verdicts_and_its_first_finding(name):
     trace = read_trace(FOLDER / f"{name}.parquet")
     assert outline(analyze(trace, brief=True)) == outline(analyze(trace))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expect", [None, "causal", "linearizable"])
 @pytest.mark.parametrize("name", HISTORIES)
 def test_a_history_keeps_its_verdicts_and_its_first_finding(name, expect, tmp_path):

@@ -113,7 +113,7 @@ def restarted(calls, row):
     ]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("sample", REGISTERS)
 @pytest.mark.parametrize(("value", "right"), [(7, VIOLATED), (73, HOLDS)])
 def test_a_restart_with_new_clients_gives_no_wrong_verdict(sample, value, right):
@@ -141,7 +141,7 @@ RESTARTS = {
 }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RESTARTS)
 def test_a_restart_that_hides_a_stale_read_does_not_pass(name):
     assert analyze(RESTARTS[name], format=mapping()).exit_code == UNKNOWN
@@ -313,6 +313,7 @@ def test_a_value_is_whole_if_more_text_follows_it():
     )
 
 
+@pytest.mark.slow
 def test_a_last_cell_may_be_lost_entirely():
     text, settings = as_mapped_csv([(1, 2, "a", "write", "x", 5), (3, 4, "b", "read", "x", 5)])
     assert analyze(text[:-2], **settings).exit_code == UNKNOWN
@@ -391,7 +392,7 @@ PATTERNS = {
 }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("sample", REGISTERS[1:3])
 @pytest.mark.parametrize("name", PATTERNS)
 def test_a_lost_line_feed_hides_no_record(name, sample):

@@ -72,7 +72,7 @@ def test_a_stored_case_gains_no_verdict(name, more, tmp_path, monkeypatch, capsy
     assert_nothing_is_gained([*BY_NAME[name]["run"], *more], tmp_path, capsys)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NEEDING_METADATA)
 def test_a_case_that_needs_more_than_its_events_gains_none(name, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(BY_NAME[name]["folder"])

@@ -19,7 +19,7 @@ def analyze(folder, run, names=LINES, by_host=False, **options):
     return tracekit.analyze(list(logs), lines=[LINES[name] for name in names], **options)
 
 
-@pytest.mark.sweep(quick=4, slow=40)
+@pytest.mark.sweep(slow=44)
 @pytest.mark.parametrize("seed", range(200))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
@@ -28,7 +28,7 @@ def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     assert not analyze(tmp_path, run, names, by_host=draw.random() < 0.3, settle=1).violations
 
 
-@pytest.mark.sweep(quick=3, slow=20)
+@pytest.mark.sweep(slow=23)
 @pytest.mark.parametrize("seed", range(100))
 def test_a_correct_run_passes_with_all_templates(seed, tmp_path):
     run = Chord(seed, by_name=seed % 3 == 0, timed=seed % 5 > 0)
@@ -37,6 +37,7 @@ def test_a_correct_run_passes_with_all_templates(seed, tmp_path):
     assert result.exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_bug_never_passes_and_is_the_first_finding_once_the_ring_has_settled(bug, tmp_path):
     run = Chord(1, bug)
@@ -45,7 +46,7 @@ def test_a_bug_never_passes_and_is_the_first_finding_once_the_ring_has_settled(b
     assert analyze(tmp_path, run, **DECLARED).violations[0].check == BUGS[bug]
 
 
-@pytest.mark.sweep(quick=2, slow=15)
+@pytest.mark.sweep(quick=1, slow=16)
 @pytest.mark.parametrize("seed", range(60))
 def test_placement_agrees_with_brute_force(seed, tmp_path):
     run = Chord(seed, "keeps-keys")

@@ -49,7 +49,7 @@ def with_each_line(logs, change):
 # The verbs choose the checks
 
 
-@pytest.mark.sweep(quick=1, slow=16)
+@pytest.mark.sweep(slow=17)
 @pytest.mark.parametrize("name", CASES)
 def test_no_run_passes_while_a_default_check_is_violated(name, capsys):
     logs, lines, _ = CASES[name]
@@ -63,7 +63,7 @@ def test_no_run_passes_while_a_default_check_is_violated(name, capsys):
                 assert code != HOLDS or not defaults, changed
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "second", "plain", "complete"), [
     ("123", "13", UNKNOWN, VIOLATED),
     ("123", "1223", UNKNOWN, VIOLATED),
@@ -82,6 +82,7 @@ def test_commands_are_applied_in_order_apart_from_restarts_and_no_ops(
     assert verdict(log, APPLY, options="--complete") == complete
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["install", "smr.install"])
 def test_a_described_snapshot_explains_a_jump(verb):
     log = "a applies 1 x / a applies 2 y / b applies 1 x / b loads 2 / b applies 3 z"
@@ -96,7 +97,7 @@ def test_starts_before_the_first_test_are_not_a_run():
     assert verdict("a boots / test / a leads term 1", *lines) == HOLDS
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("logs", "right"), [
     ({"a": "1 yes / 1 commit / 2 yes / 2 commit", "b": "1 yes / 1 commit / 2 commit"}, UNKNOWN),
     ({"boss": "1 commit", "p1": "1 yes / 1 commit", "p2": "1 commit"}, UNKNOWN),
@@ -107,6 +108,7 @@ def test_only_a_coordinator_commits_without_a_vote(logs, right):
     assert verdict(logs, *COMMIT) == right
 
 
+@pytest.mark.slow
 def test_a_state_that_only_a_collector_logs_is_not_missing_from_a_complete_log():
     logs = {"a": "marks / marked by b", "b": "marked by a / marks", "boss": "a has 1 / b has 1"}
     lines = ("{owner} has {value} => record total=2", *MARKERS[1:])
@@ -117,7 +119,7 @@ def test_only_the_holder_may_release_a_lock():
     assert verdict("a enters / b leaves / a leaves / b enters / b leaves", *LOCK) == VIOLATED
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("log", "plain", "complete"), [
     ("a stands 1 / b backs c 1 / c backs c 1 / a leads term 1", UNKNOWN, VIOLATED),
     ("a stands 1 / b backs a 1 / c backs c 1 / a leads term 1", HOLDS, HOLDS),
@@ -134,6 +136,7 @@ def test_a_leader_needs_votes_although_they_may_be_printed_late(log, plain, comp
     assert verdict(log, *lines, options="--complete") == complete
 
 
+@pytest.mark.slow
 def test_a_complete_log_without_any_vote_neither_passes_nor_accuses():
     log = "a stands 1 / a leads term 1 / b stands 2 / b leads term 2"
     lines = (
@@ -147,7 +150,7 @@ def test_a_complete_log_without_any_vote_neither_passes_nor_accuses():
 # No marked value is silently unused
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "field", "longer"), [
     ("stamp", "lamport", "logicalTime"),
     ("stamp", "stamp", "msg_stamp"),
@@ -168,6 +171,7 @@ def test_a_name_that_only_mentions_a_field_is_believed():
     assert verdict("a enters after 1 / b enters after 2 / a leaves / b leaves", *lines) == VIOLATED
 
 
+@pytest.mark.slow
 def test_the_output_names_the_values_that_no_check_reads():
     line = "{host} {port} won {term} on {logical} => leader process={host} zone=lab"
     code, output = analyze("a 80 won 1 on time / b 80 won 2 on time", line)
@@ -175,7 +179,7 @@ def test_the_output_names_the_values_that_no_check_reads():
     assert "no check reads `port`, `logical` or `zone`" in output
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("rest", ["", " ...", " ... in {}"])
 def test_a_value_that_is_always_the_same_first_word_is_doubted(rest):
     line = f"applies {{index}} {{command}}{rest} => apply"
@@ -201,7 +205,7 @@ RESPELLINGS = {
 }
 
 
-@pytest.mark.sweep(quick=1, slow=24)
+@pytest.mark.sweep(slow=25)
 @pytest.mark.parametrize("respelling", RESPELLINGS)
 @pytest.mark.parametrize("name", CASES)
 def test_respelling_a_line_reverses_no_verdict(name, respelling):
@@ -217,6 +221,7 @@ def test_respelling_a_line_reverses_no_verdict(name, respelling):
             assert verdict(changed, *lines) != wrong, changed
 
 
+@pytest.mark.slow
 def test_a_near_miss_counts_in_its_own_run():
     lines = ("start => new-run", "won {term} => leader")
     logs = {"a.log": "start / won 1 / start / won 2"}
@@ -224,12 +229,14 @@ def test_a_near_miss_counts_in_its_own_run():
     assert verdict(logs | {"b.log": "start / WON 2 / start / won 3"}, *lines) == HOLDS
 
 
+@pytest.mark.slow
 def test_a_near_miss_is_not_lost_behind_another_or_among_starts():
     assert verdict("a leads term 1 / c lead term 2, b lead term 1", LEADER) == UNKNOWN
     log = "a boots / a LEADS term 1 / b LEADS term 1 / test / a leads term 1"
     assert verdict(log, "test => new-run", "{process} boots => restart", LEADER) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_near_miss_that_cannot_be_read_is_not_an_error():
     lines = ("{process} voted for {candidate} in {term} => vote",)
     assert verdict("n1 voted for n1 in 1 / n2 votes for someone in 1", *lines) == UNKNOWN
@@ -241,7 +248,7 @@ HEALTHY = "w1 acquired lock db / w1 released lock db / w2 acquired lock db"
 LOCKS = ("{process} acquired lock {lock} => grant", "{process} released lock {lock} => release")
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("chatter", [
     "w3 acquiring lock db",
     "w3 failed to acquire lock db",
@@ -263,17 +270,20 @@ def test_sharing_punctuation_with_a_template_means_nothing():
     assert verdict(log, "{process} {index}: {command} => apply") == HOLDS
 
 
+@pytest.mark.slow
 def test_a_torn_line_shows_without_another_of_its_template_or_any_fixed_word():
     assert verdict(f"{HEALTHY} / w3 ste", *LOCKS, "{process} steals {lock} => grant?") == UNKNOWN
     line = "{process} {index}: {command}; => apply"
     assert verdict("a 1: x; / b 1: x; / a 2: x; / b 2:", line) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_fragment_may_have_a_value_with_blanks():
     log = 'a {"a": 1, "b": 0} ticks / b {"a": 0, "b": 1} ticks / a {"a": 0, "b": 0} ti'
     assert verdict(log, "{process} {vclock} ticks => event") == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_damaged_line_can_be_ignored():
     log = f"{HEALTHY} / w3 acquired lo"
     assert verdict(log, *LOCKS) == UNKNOWN
@@ -283,7 +293,7 @@ def test_a_damaged_line_can_be_ignored():
 # The same holds however the log is read
 
 
-@pytest.mark.sweep(quick=1, slow=12)
+@pytest.mark.sweep(slow=13)
 @pytest.mark.parametrize("name", CASES)
 def test_neither_more_input_nor_a_trip_through_pandas_changes_a_verdict(name):
     logs, lines, _ = CASES[name]
@@ -296,7 +306,7 @@ def test_neither_more_input_nor_a_trip_through_pandas_changes_a_verdict(name):
         assert tracekit.analyze(result.execution.trace.to_pandas()).exit_code == right
 
 
-@pytest.mark.sweep(quick=1, slow=12)
+@pytest.mark.sweep(slow=13)
 @pytest.mark.parametrize("name", CASES)
 def test_a_violation_does_not_become_a_pass_when_a_line_loses_its_last_number(name):
     _, lines, _ = CASES[name]
@@ -325,7 +335,7 @@ DOUBTED = {
 }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DOUBTED)
 def test_a_doubt_survives_converting_following_and_splitting(name, monkeypatch, capsys):
     log, lines = DOUBTED[name]
@@ -342,7 +352,7 @@ def test_a_doubt_survives_converting_following_and_splitting(name, monkeypatch, 
 # The size of a log does not matter
 
 
-@pytest.mark.sweep(quick=1, slow=16)
+@pytest.mark.sweep(slow=17)
 @pytest.mark.parametrize("name", CASES)
 def test_the_shortcuts_for_long_logs_overlook_no_torn_line(name, monkeypatch):
     _, lines, _ = CASES[name]

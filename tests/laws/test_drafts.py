@@ -114,6 +114,7 @@ def test_a_candidate_needs_no_log_but_must_be_a_name(tmp_path):
     assert analyze(tmp_path, {"run.log": twice + leads}).exit_code != 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("goes_back", "expected"), [(False, 3), (True, 1)])
 def test_a_violation_must_remain_if_a_second_column_splits_a_process(goes_back, expected, tmp_path):
     clocks = [("teller", 1), ("teller", 4), ("vault", 2), ("vault", 1 if goes_back else 3)]
@@ -125,7 +126,7 @@ def test_a_violation_must_remain_if_a_second_column_splits_a_process(goes_back, 
     assert analyze(tmp_path, {"run.json": rows}).exit_code == expected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("two_leaders", "expected"), [(False, 3), (True, 1)])
 def test_a_violation_must_remain_if_another_label_gives_the_term(two_leaders, expected, tmp_path):
     timers = [f"{at(0)} INFO [n{n}] starting election timeout with t = 9" for n in (1, 2)]

@@ -91,7 +91,7 @@ def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name:
                     assert check.check not in passed, f"without {field} at {event.event}"
 
 
-@pytest.mark.sweep(quick=3, slow=17)
+@pytest.mark.sweep(slow=20)
 @pytest.mark.parametrize("name", SMALL)
 def test_an_empty_column_gives_the_verdicts_of_a_missing_one(name: str) -> None:
     trace = sample(name)

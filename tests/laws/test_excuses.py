@@ -30,7 +30,7 @@ def label(sample, *reasons):
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("sample", [name for name in samples.NAMES if name.startswith("raft")][:6])
 def test_only_a_lack_of_evidence_is_excused(sample):
     for code in Why:

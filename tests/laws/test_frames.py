@@ -74,6 +74,7 @@ def test_a_sample_keeps_its_result(name, path):
         assert outcome(tracekit.analyze(source)) == expected, route
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [UNTIMED, "channel-never-delivered", "dht-successor-gone"])
 def test_row_order_declarations_and_integers_survive(name, path):
     columns = tracekit.read_trace(name).columns.keys()
@@ -143,7 +144,7 @@ def test_partitions_are_not_filtered(tmp_path):
     assert tracekit.analyze(tmp_path).exit_code == 1
 
 
-@pytest.mark.sweep(quick=3, slow=60)
+@pytest.mark.sweep(slow=63)
 @pytest.mark.parametrize("name", samples.NAMES)
 @pytest.mark.parametrize("index", [True, False])
 def test_csv_names_what_it_lost(name, index, tmp_path):

@@ -56,6 +56,7 @@ def seen_by_monitor(source):
     return tuple(seen[process] for process in sorted(seen))
 
 
+@pytest.mark.sweep(quick=1)
 @each_case
 @pytest.mark.parametrize("name", ["run.jsonl", "run.csv"])
 def test_a_monitor_sees_the_recorded_numbers(tmp_path, name, tickets):
@@ -63,6 +64,7 @@ def test_a_monitor_sees_the_recorded_numbers(tmp_path, name, tickets):
     assert repr(seen) == repr(tickets)  # 95 must not become 95.0
 
 
+@pytest.mark.slow
 @each_case
 @pytest.mark.parametrize("name", ["out.jsonl", "out.csv", "out.parquet"])
 def test_converting_keeps_the_numbers(tmp_path, name, tickets):
@@ -72,6 +74,7 @@ def test_converting_keeps_the_numbers(tmp_path, name, tickets):
     assert seen_by_monitor(tmp_path / name) == tickets
 
 
+@pytest.mark.sweep(quick=2)
 @each_case
 def test_concatenating_keeps_the_numbers(tmp_path, tickets):
     a, b, c = (
@@ -83,6 +86,7 @@ def test_concatenating_keeps_the_numbers(tmp_path, tickets):
     assert seen_by_monitor(in_sequence(in_sequence(a, b), c)) == tickets
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     "tickets", [*TICKETS.values(), (1, "NaN", 2.5), (2**70, "Infinity", 1e300), (2**70, "x", 1)]
 )
@@ -107,6 +111,7 @@ def collect(*batches):
     return values.column().to_arrow().to_pylist()
 
 
+@pytest.mark.slow
 def test_a_column_does_not_depend_on_where_its_batches_end():
     values = [None, 1, 2**60 + 1, 2**70, 2.5, "-Infinity", "x", [], [2**60 + 1], [2.5]]
     for a, b, c in permutations(values, 3):
@@ -114,6 +119,7 @@ def test_a_column_does_not_depend_on_where_its_batches_end():
     assert collect([1], ["-Infinity"]) == [1, -math.inf]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("expression", "verdict"),
     [
@@ -131,6 +137,7 @@ def test_predicates_compare_exactly(tmp_path, expression, verdict):
     assert tracekit.analyze(log, never=expression).verdict == verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("other", ["1e24", 'limit["a"]', 'amount["b"]'])
 def test_a_long_integer_equals_its_spelling_with_an_exponent(tmp_path, other):
     rows = [

@@ -79,6 +79,7 @@ def test_servers_may_repeat_a_call_or_its_replication(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_an_unused_column_that_names_another_key_prevents_a_pass(tmp_path):
     rows = [
         "client,op,key,value,start,end,onto",
@@ -116,7 +117,7 @@ FIELDS = {
 }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("what", FIELDS)
 def test_a_line_that_is_only_partly_understood_prevents_a_pass(what, tmp_path):
     assert analyze(tmp_path, {"run.log": FIELDS[what]}).exit_code == 3
@@ -130,7 +131,7 @@ def test_no_shipped_mapping_turns_off_a_default_check():
         ), known.name
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("claims", [("raft.term-monotonic",), ("raft.term-monotonic", "defaults")])
 def test_the_claim_of_the_defaults_requires_the_other_rules(claims, tmp_path):
     trace = analyze(tmp_path, {"run.log": election(two_leaders=True)}).execution.trace

@@ -63,13 +63,13 @@ def assert_law(name, order, spelling):
         assert code in ((right,) if is_clear else (right, REFUSED, UNDECIDED)), story.__name__
 
 
-@pytest.mark.sweep(quick=12)
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "order"), list(product(READERS, ORDERS)))
 def test_the_order_of_the_lines_does_not_overrule_their_times(name, order):
     assert_law(name, order, ISO)
 
 
-@pytest.mark.sweep(quick=12, slow=300)
+@pytest.mark.sweep(slow=312)
 @pytest.mark.parametrize(
     ("name", "spelling"), [(name, one) for name in READERS for one in READERS[name].spellings[1:]]
 )
@@ -85,7 +85,7 @@ def choices_for(name, story):
     return parse_choices([format] if format else [])
 
 
-@pytest.mark.sweep(quick=2, slow=30)
+@pytest.mark.sweep(slow=32)
 @pytest.mark.parametrize("name", [*IN_PIECES, "Parquet"])
 @pytest.mark.parametrize("order", ORDERS)
 @pytest.mark.parametrize("spelling", [ISO, UNKNOWN[0]])
@@ -99,7 +99,7 @@ def test_a_large_log_obeys_the_law(name, order, spelling, monkeypatch, capsys):
         assert code in ((right,) if is_clear else (right, REFUSED, UNDECIDED))
 
 
-@pytest.mark.sweep(quick=2, slow=30)
+@pytest.mark.sweep(slow=32)
 @pytest.mark.parametrize("name", IN_PIECES)
 @pytest.mark.parametrize("order", ORDERS)
 @pytest.mark.parametrize("spelling", [ISO, UNKNOWN[0]])
@@ -116,7 +116,7 @@ def test_a_followed_log_obeys_the_law(name, order, spelling):
         assert code in ((right,) if is_clear else (right, REFUSED, UNDECIDED))
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", [ETCD, *sorted(REAL.iterdir())], ids=lambda folder: folder.name)
 def test_the_logs_of_real_servers_can_be_reversed(folder):
     for file in filter(Path.is_file, folder.iterdir()):
@@ -129,6 +129,7 @@ def test_the_logs_of_real_servers_can_be_reversed(folder):
     assert turned.exit_code == clean.exit_code
 
 
+@pytest.mark.slow
 def test_a_servers_log_whose_time_falls_only_once_is_not_accused():
     for file in (REAL / "etcd").iterdir():
         lines = re.sub(r"(:\d\d)\.\d+", r"\1", file.read_text()).splitlines(keepends=True)

@@ -12,6 +12,8 @@ from tests.analysis.parts.forcing import force_parts
 from tests.inputs.read.descriptions.support import HOLDS, UNKNOWN, VIOLATED, command, verdict
 from tracekit.inputs.recognize.choice import ByLines, as_options
 
+pytestmark = pytest.mark.slow
+
 CLIENTS = ("c1", "c2", "c3")
 OUTCOMES = [
     {"ok": "OK", "fail": "NotLeader", "info": "ErrTimeout", "nil": "ErrNoKey"},
@@ -107,7 +109,7 @@ def in_halves(text):
     return text[:middle], text[middle:]
 
 
-@pytest.mark.sweep(quick=1, slow=30)
+@pytest.mark.sweep(slow=31)
 @pytest.mark.parametrize("seed", range(100))
 def test_respelling_swaps_no_verdict(seed, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)

@@ -108,7 +108,7 @@ def judge(folder, files, **settings):
     return result.exit_code, result["consistency.linearizable"].examined["operations"]
 
 
-@pytest.mark.sweep(quick=2, slow=8)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize("last_read", [30, 35])
 @pytest.mark.parametrize("server", SERVERS)
 @pytest.mark.parametrize("client", HISTORIES)
@@ -123,7 +123,7 @@ def test_servers_logs_do_not_change_the_verdict(client, server, last_read, tmp_p
         assert judge(tmp_path, files, **options(client, tmp_path)) == (last_read == 30, 4)
 
 
-@pytest.mark.sweep(quick=2, slow=8)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize(
     ("op", "value", "last_read", "exit_code"),
     [("write", 40, 40, 0), ("write", 40, 35, 1), ("write", 30, 30, 0), ("read", 30, 35, 1)],
@@ -154,7 +154,7 @@ def test_a_second_client_in_prose_is_read_or_refused(tmp_path):
         analyze(tmp_path, {"a.log": history("json", 30), "replica.log": second[:1]})
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("last_read", [30, 35])
 def test_servers_in_the_output_of_compose_do_not_change_the_verdict(last_read, tmp_path):
     amber, jade = servers(SERVERS["logfmt"], last_read)

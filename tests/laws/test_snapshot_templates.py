@@ -22,7 +22,7 @@ def analyze(folder, lines, templates, *, by_process=False, **options):
     return tracekit.analyze(paths, lines=list(templates), **options)
 
 
-@pytest.mark.sweep(quick=6, slow=63)
+@pytest.mark.sweep(slow=69)
 @pytest.mark.parametrize("seed", range(5 * len(SUBSETS)))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
@@ -38,7 +38,7 @@ def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     assert not [violation.summary for check in result.checks for violation in check.violations]
 
 
-@pytest.mark.sweep(quick=4, slow=12)
+@pytest.mark.sweep(slow=16)
 @pytest.mark.parametrize("seed", range(42))
 def test_a_correct_run_passes_unless_it_rounds(seed, tmp_path):
     money = list(MONEY)[seed % len(MONEY)]
@@ -46,7 +46,7 @@ def test_a_correct_run_passes_unless_it_rounds(seed, tmp_path):
     assert result.exit_code in ((0, 3) if money in ("rounded", "six digits") else (0,))
 
 
-@pytest.mark.sweep(quick=8, slow=24)
+@pytest.mark.sweep(slow=32)
 @pytest.mark.parametrize("seed", range(72))
 def test_the_first_finding_is_the_step_that_broke_the_algorithm(seed, tmp_path):
     bug = BUGS[seed % len(BUGS)]
@@ -59,6 +59,7 @@ def test_the_first_finding_is_the_step_that_broke_the_algorithm(seed, tmp_path):
     assert "rule broken here" in "".join(finding(first))
 
 
+@pytest.mark.slow
 def test_a_collector_in_an_earlier_file_does_not_renumber_the_states(tmp_path):
     lines = Bank(0).lines
     saved = next(line.split()[2] for line in reversed(lines) if line.startswith("oak saves"))

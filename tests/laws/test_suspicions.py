@@ -71,7 +71,7 @@ PLAIN = {
 }
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("reason", DOUBTFUL)
 def test_a_doubtful_violation_is_a_suspicion_that_its_command_confirms(reason, tmp_path):
     result = analyze(tmp_path, {"run.log": timed(DOUBTFUL[reason])})
@@ -86,13 +86,13 @@ def test_a_doubtful_violation_is_a_suspicion_that_its_command_confirms(reason, t
     assert tracekit.analyze(path, checks=name, lines=options[1::2]).exit_code == 1
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", PLAIN)
 def test_a_plain_violation_stands(name, tmp_path):
     assert analyze(tmp_path, {"run.log": timed(PLAIN[name])}).exit_code == 1
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.usefixtures("in_own_folder")
 @pytest.mark.parametrize("name", [*DOUBTFUL, *PLAIN])
 def test_converting_a_log_neither_confirms_a_suspicion_nor_doubts_a_violation(name):
@@ -101,6 +101,7 @@ def test_converting_a_log_neither_confirms_a_suspicion_nor_doubts_a_violation(na
     assert tracekit.analyze("run.parquet").exit_code == (3 if name in DOUBTFUL else 1)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("in_own_folder")
 def test_a_suspicion_stays_one_while_its_log_is_followed():
     (name,) = write(" / ".join(timed(desks(6))))
@@ -124,7 +125,7 @@ def exit_codes_by_way(log, monkeypatch, part_rows=10):
     return codes
 
 
-@pytest.mark.sweep(quick=1, slow=8)
+@pytest.mark.sweep(slow=9)
 @pytest.mark.usefixtures("in_own_folder")
 @pytest.mark.parametrize("name", [*DOUBTFUL, *PLAIN])
 def test_every_way_of_reading_tells_suspicions_from_violations(name, monkeypatch):
@@ -149,6 +150,7 @@ def test_no_way_of_reading_a_drafted_case_gives_another_verdict(case, monkeypatc
         assert set(codes.values()) <= {code, 3}, codes
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("in_own_folder")
 def test_a_converted_suspicion_stays_one_beside_a_plain_violation():
     write(" / ".join(timed([*DOUBTFUL["the word `refused`"], *leaders()])))
@@ -158,7 +160,7 @@ def test_a_converted_suspicion_stays_one_beside_a_plain_violation():
     assert result["raft.one-vote-per-term"].suspected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("second", "is_last", "expected"), [(6, False, 3), (6, True, 3), (4, True, 1)]
 )
@@ -170,6 +172,7 @@ def test_a_pipe_that_has_lost_its_first_lines(second, is_last, expected, monkeyp
     assert follow({"stdin": script}, from_=(INFER,))[0].exit_code == expected
 
 
+@pytest.mark.slow
 def test_a_saved_draft_accuses_only_once_it_is_confirmed(tmp_path):
     log = tmp_path / "run.log"
     log.write_text("\n".join([*timed(desks(6)), ""]))
@@ -180,13 +183,14 @@ def test_a_saved_draft_accuses_only_once_it_is_confirmed(tmp_path):
         assert tracekit.analyze(log, format=str(mapping)).exit_code == expected
 
 
+@pytest.mark.slow
 def test_a_label_does_not_turn_a_refusal_into_a_vote(tmp_path):
     lines = [*STANDS, "n2 cannot vote for n1, votedFor=n2, term=1"]
     result = analyze(tmp_path, {"run.log": timed(lines)})
     assert not any(check.violations or check.suspected for check in result.checks)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "expected"), [("is inside the mutex", 3), ("aborts", 3), ("sorts a block", 0)]
 )
@@ -198,7 +202,7 @@ def test_clocks_do_not_pass_for_another_subject(step, expected, tmp_path):
     assert analyze(tmp_path, files, checks="clock.lamport").exit_code == 0
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("state", "expected"), [("money=5 bolts=2", 3), ("{nuts: 5, bolts: 2}", 3), ("money=5", 0)]
 )
@@ -216,7 +220,7 @@ def test_a_snapshot_does_not_pass_on_one_key_of_its_states(state, expected, tmp_
     assert analyze(tmp_path, {"run.log": lines}).exit_code == expected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "lines",
     [

@@ -89,6 +89,7 @@ def test_an_unfinished_escape_sequence_takes_no_text_with_it():
     assert read_text(Path("a.log")) == data
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", ["", CHATTER], ids=["early", "late"])
 def test_escape_sequences_hide_no_event(judge, before):
     rival = RIVAL.replace("ea", f"e{''.join(ESCAPES)}a")
@@ -107,6 +108,7 @@ WRAPPERS = {
 }
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("wrapper", WRAPPERS)
 def test_escape_sequences_are_removed_after_unwrapping(wrapper):
     lines = [*HEALTHY.splitlines(), "n3 le\x1b[Kads term 4"]
@@ -126,6 +128,7 @@ def test_exported_csv_keeps_the_escape_sequences_in_its_values():
     assert tracekit.read_trace("a.csv").get("key").at(0) == key
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", WIDE)
 def test_wide_text_is_read_even_if_another_program_has_appended_to_it(encoding):
     assert exit_code(HEALTHY.encode(encoding)) == 0
@@ -133,6 +136,7 @@ def test_wide_text_is_read_even_if_another_program_has_appended_to_it(encoding):
     assert exit_code(HEALTHY.encode(encoding) + f"go\n{RIVAL}".encode()) == 1
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("encoding", WIDE)
 @pytest.mark.parametrize("word", ["won", "当选"])
 def test_a_short_or_foreign_line_after_wide_text_is_read(encoding, word):
@@ -145,6 +149,7 @@ def test_wide_text_without_a_mark_is_refused_by_name_if_it_is_followed():
         follow({"a.log": Script([HEALTHY.encode("utf-16-le")])}, from_=(ByLines((LEADER,)),))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", UNDECODABLE)
 def test_undecoded_lines_block_a_pass(judge, name):
     assert judge((HEALTHY + CHATTER).encode() + UNDECODABLE[name] + b"\n") == 3
@@ -154,6 +159,7 @@ def test_undecoded_lines_excuse_no_violation():
     assert exit_code((HEALTHY + RIVAL).encode() + UNDECODABLE["encrypted"]) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("word", "encoding"),
     [("成为领导", "gbk"), ("リーダー", "shift_jis"), ("лидер", "cp1251"), ("został", "cp1250")],
@@ -166,6 +172,7 @@ def test_a_templates_words_in_an_unknown_encoding_block_a_pass(word, encoding):
     assert (result.exit_code, result.trace.set_aside_counts) == (3, {NOT_DECODED: 1})
 
 
+@pytest.mark.slow
 def test_odd_bytes_in_other_output_do_not_block_a_pass(judge):
     chatter = b"caf\xe9 ferm\xe9\nkey=\0\0\0\1 \x07\n" + "写入 größe ✓\n".encode()
     assert judge((HEALTHY + CHATTER).encode() + chatter) == 0
@@ -177,23 +184,27 @@ def test_decorations_are_not_taken_for_a_garbled_word(word):
     assert exit_code(f"{healthy}»»» wait ······ ±5°\xa0\xa0\xa0\nkey=\0\0\0\1\n", line) == 0
 
 
+@pytest.mark.slow
 def test_lines_of_raw_data_can_be_ignored():
     data = HEALTHY.encode() + b"payload " + b"\0a" * 20 + b"\n"
     assert exit_code(data) == 3
     assert exit_code(data, LEADER, "payload ... => ignore") == 0
 
 
+@pytest.mark.slow
 def test_a_file_that_is_named_like_the_logs_is_not_taken_for_a_database():
     save({"logs/a.log": HEALTHY, "logs/b.log": bytes(100) + RIVAL.encode("utf-16-le")})
     assert tracekit.analyze("logs", lines=LEADER).exit_code == 3
 
 
+@pytest.mark.slow
 def test_a_database_is_skipped_unless_it_is_named():
     save({"logs/a.log": HEALTHY, "logs/raft.db": DATABASE})
     assert tracekit.analyze("logs", lines=LEADER).exit_code == 0
     assert tracekit.analyze(["logs/a.log", "logs/raft.db"], lines=LEADER).exit_code == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["analyze logs", "analyze logs --from hashicorp-raft"])
 def test_a_servers_mapping_does_not_ignore_undecoded_text(command):
     shutil.copytree(REAL / "consul", "logs")
@@ -217,6 +228,7 @@ def last_call(text, template):
     return trace.processes, trace.get("value").at(0)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mark", ",;=()[]{}<>\"'|#.:!?-")
 def test_full_width_punctuation_ends_a_value_as_its_ascii_form_does(mark):
     full_width = chr(ord(mark) + 0xFEE0)

@@ -29,6 +29,7 @@ def test_late_events_of_a_raft_server(seed):
     outcomes(compare(trace, random_rows(trace, seed, (3, 6)), 0, check=("raft.*",)))
 
 
+@pytest.mark.slow
 def test_an_old_entry_is_replaced_and_committed():
     run = LongRun(0, applies=False, snapshots=False, n3_stops=False, messages=False)
     run.restarts()

@@ -55,6 +55,7 @@ class Once(Specification):
         return self.but(is_open=False)
 
 
+@pytest.mark.sweep(quick=11)
 @pytest.mark.parametrize(
     ("monitor", "run", "verdict"),
     [

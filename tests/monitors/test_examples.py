@@ -41,7 +41,7 @@ def test_correct_runs_conform_with_and_without_clocks(protocol: str, seed: int) 
     assert judge(SPECIFICATIONS[protocol], trace.select(trace.process != 1)).verdict != "violated"
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("protocol", "mutant", "seed", "words"),
     [
@@ -68,6 +68,7 @@ def test_second_votes_are_caught(sample: str) -> None:
     assert " and for " in judge(SPECIFICATIONS[RAFT], read_trace(sample)).violations[0].summary
 
 
+@pytest.mark.slow
 def test_the_raft_specification_on_the_command_line(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

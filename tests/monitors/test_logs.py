@@ -25,6 +25,7 @@ def check(folder: Path, line: str = "charged => event name=charged", **logs: str
     return analyze(sorted(folder.glob("*.log")), lines=[line], monitors=within_limit)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("header", "line"),
     [

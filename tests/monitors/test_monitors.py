@@ -120,6 +120,7 @@ def test_a_monitor_gives_the_expected_verdict_and_message(
     assert found.verdict == verdict and words in repr(found)
 
 
+@pytest.mark.slow
 def test_the_result_keeps_to_its_schema() -> None:
     schema = json.loads((DOCS.parent / "tracekit/result.schema.json").read_text())
     result = analyze(recording("a lock\na lock"), monitors=[Mutex]).to_json()

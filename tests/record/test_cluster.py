@@ -70,6 +70,7 @@ def test_kept_logs_are_analyzed_only_if_their_folder_is_named():
     assert list(find_files(["runs/a-logs"]).paths) == ["runs/a-logs/n1.log"]
 
 
+@pytest.mark.slow
 def test_a_run_whose_first_success_is_too_late_for_its_faults_does_not_pass(capsys, monkeypatch):
     def start_with_expired_wait(history, run, start=History.__init__):
         start(history, run)
@@ -90,6 +91,7 @@ def test_a_shared_proxy_holds_back_only_the_node_that_is_cut_off():
         assert cut_off.result() == [3, 2]
 
 
+@pytest.mark.slow
 def test_a_client_reaches_an_advertised_address_during_a_partition_and_may_half_close():
     with Servers(2) as cluster, Nemesis(cluster, History(Run()), print).partition("n1"):
         assert ask(cluster.proxy("n1", "client"), "x", 1) == [1]
@@ -101,6 +103,7 @@ def test_a_client_reaches_an_advertised_address_during_a_partition_and_may_half_
             assert connection.recv(100) == b"[1]\n"
 
 
+@pytest.mark.slow
 def test_a_partition_that_holds_nothing_back_is_reported_and_not_counted():
     history = History(Run())
     said = []
@@ -165,6 +168,7 @@ def test_a_server_that_listens_beyond_loopback_is_stopped(ip, monkeypatch):
         pass
 
 
+@pytest.mark.slow
 def test_a_wait_that_gives_up_quotes_the_last_error_of_each_node():
     with Servers(2) as cluster:
         cluster.is_ready = {"n1": True}.__getitem__
@@ -174,6 +178,7 @@ def test_a_wait_that_gives_up_quotes_the_last_error_of_each_node():
             cluster.wait_until_ready(seconds=0)
 
 
+@pytest.mark.slow
 def test_a_crash_keeps_the_logs_and_a_history_that_cannot_pass(capsys, monkeypatch):
     monkeypatch.setattr(read_back, "STALL_TIMEOUTS", 0)
     monkeypatch.setattr(read_back, "PATIENCE_S", 0.2)
@@ -183,7 +188,7 @@ def test_a_crash_keeps_the_logs_and_a_history_that_cannot_pass(capsys, monkeypat
     assert tracekit("analyze", "history.parquet") == 3
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [

@@ -97,6 +97,7 @@ def test_local_reads_of_etcd_are_eventually_consistent() -> None:
     assert read_trace("history.parquet").run.bounds == {"settle_ns": 2 * 10**9}
 
 
+@pytest.mark.slow
 def test_a_client_of_ones_own(monkeypatch: pytest.MonkeyPatch) -> None:
     data: dict[str, bytes] = {}
 

@@ -193,6 +193,7 @@ def test_passwords_are_hidden(url: str, password: str) -> None:
     assert without_passwords(url.format(password)) == url.replace("me:", "").format("***")
 
 
+@pytest.mark.slow
 def test_the_command_for_sqlite() -> None:
     assert tracekit(*SQLITE, *SHORT) == 0
     assert read_trace("history.parquet").run.claims == (

@@ -31,7 +31,7 @@ def record(read, *arguments):
     return tracekit("record", "store.py", *SHORT, *arguments)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "model", "code"),
     [

@@ -244,7 +244,7 @@ def test_what_http_allows_is_accepted(tmp_path: Path) -> None:
     assert receiver.path.read_bytes() == b"".join(map(request, range(1, 6))) + LOSS_MARK
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("is_first", [True, False])
 @pytest.mark.parametrize(("options", "verdict"), [
     ({"Content_Encoding": "zstd"}, Verdict.UNKNOWN), ({"Content_Encoding": "gzip"}, Verdict.UNKNOWN),

@@ -26,7 +26,7 @@ from tracekit.record.systems import System, etcd, redis, zookeeper
 from tracekit.record.workloads import Call, Workload
 from tracekit.trace.run import Run
 
-pytestmark = pytest.mark.usefixtures("scratch")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("scratch")]
 
 
 def listening_hosts(cluster: Cluster) -> set[str]:
@@ -63,7 +63,6 @@ def write(system: System, cluster: Cluster, node: str, timeout: float) -> str:
         return session.perform(Call("write", "x", 1)).kind
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "system", [etcd.SYSTEM, redis.SYSTEM, zookeeper.SYSTEM], ids=lambda system: system.name
 )
@@ -91,7 +90,6 @@ def test_workloads_and_faults(system: System) -> None:
                 assert write(system, cluster, old, WAIT_LIMIT_S) == "fail"
 
 
-@pytest.mark.slow
 def test_a_command_that_times_out_is_unknown_and_takes_effect_once() -> None:
     require("redis")
     with redis.RedisCluster(1) as cluster:
@@ -108,7 +106,6 @@ def test_a_command_that_times_out_is_unknown_and_takes_effect_once() -> None:
         )
 
 
-@pytest.mark.slow
 def test_a_redis_cluster_is_followed_to_the_node_with_the_key() -> None:
     require("redis")
     with ShardedRedis() as cluster:
@@ -157,7 +154,6 @@ def test_a_redis_cluster_is_followed_to_the_node_with_the_key() -> None:
         ]
 
 
-@pytest.mark.slow
 def test_a_proxy_delays_both_ways_and_loses_nothing_in_a_partition() -> None:
     require("redis")
     with redis.RedisCluster(2) as cluster:
@@ -177,7 +173,6 @@ def test_a_proxy_delays_both_ways_and_loses_nothing_in_a_partition() -> None:
                 assert link.recv(100) == b":2\r\n" and time.monotonic() - sent >= 0.1
 
 
-@pytest.mark.slow
 def test_a_server_that_does_not_start_is_quoted_and_the_others_are_stopped() -> None:
     class Misconfigured(redis.RedisCluster):
         def command(self, node: str) -> list[str]:

@@ -121,7 +121,7 @@ def test_writes_that_vanish_after_the_load_are_reported(workload, capsys):
     assert f"{writes} of {writes} acknowledged writes were lost" in output_of(capsys)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "trouble", ["raise OSError('down')", "self.read = lambda key: threading.Event().wait()"]
 )
@@ -195,6 +195,7 @@ def test_isolation_is_refused_without_transactions(capsys):
     assert "use --workload list-append" in output_of(capsys)
 
 
+@pytest.mark.slow
 def test_a_seed_fixes_each_clients_calls():
     def first_calls(seed):
         calls = defaultdict(list)

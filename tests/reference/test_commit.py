@@ -371,7 +371,7 @@ def test_faults_that_break_an_assumption_break_nothing_else(name: str) -> None:
         assert all(c.verdict is not Verdict.UNKNOWN for c in analyze(trace).required)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "mutant"), [(n, m.name) for n, p in BOTH.items() for m in p.mutants]
 )

@@ -183,7 +183,7 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
         assert definition(run) == set(), name
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     trace = PROTOCOL.simulate(

@@ -322,7 +322,7 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
     assert sum(row["name"] == "pbft.execute" for row in rows) >= 8
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     result = analyze(PROTOCOL.simulate(Simulation(4, 3, faults=(fault,), operations=50), None))
@@ -331,7 +331,7 @@ def test_every_fault_is_tolerated(fault: str) -> None:
     ]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("strategy", "nodes"), [*((strategy, 4) for strategy in STRATEGIES), ("equivocate", 7)]
 )
@@ -347,6 +347,7 @@ def test_every_strategy_of_f_byzantine_replicas_is_tolerated(strategy: str, node
     assert sum(row.get("name") == "fault.byzantine" for row in rows_of(trace)) == (nodes - 1) // 3
 
 
+@pytest.mark.slow
 def test_one_more_than_f_break_agreement_and_the_assumption_is_named() -> None:
     settings = {"byzantine": "equivocate", "faulty": "f+1"}
     result = analyze(

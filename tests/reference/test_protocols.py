@@ -24,7 +24,7 @@ NAMES = sorted(protocols())
 MUTANTS = [(name, mutant.name) for name in NAMES for mutant in protocols()[name].mutants]
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("network", NETWORKS)
 def test_a_correct_run_holds(name: str, network: str) -> None:
@@ -102,7 +102,7 @@ def test_the_first_finding_blames_the_mutant(name: str, mutant: str) -> None:
     pytest.fail(f"{mutant} was not caught within 20 seeds")
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", NAMES)
 def test_everything_that_is_recorded_is_in_the_vocabulary(name: str) -> None:
     trace = protocols()[name].simulate(

@@ -44,7 +44,7 @@ def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     assert stale_reads(rows) == []
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = run(3, faults=(fault,))
@@ -132,7 +132,7 @@ UNSAFE = [name for name, bug in BUGS.items() if bug.mutant.caught_by != "progres
 """Those that hang are tested in `tests.analysis.progress.test_reference`."""
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", UNSAFE)
 def test_every_mutant_breaks_its_rule_and_its_check_finds_it(mutant: str) -> None:
     rule = BUGS[mutant].mutant.caught_by
@@ -145,7 +145,7 @@ def test_every_mutant_breaks_its_rule_and_its_check_finds_it(mutant: str) -> Non
     assert_blamed(trace, mutant, result)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", UNSAFE)
 def test_the_conditions_for_a_mutant_break_nothing_with_correct_nodes(mutant: str) -> None:
     """The faults, clients and settings of a mutant, and correct nodes."""
@@ -160,6 +160,7 @@ def test_the_conditions_for_a_mutant_break_nothing_with_correct_nodes(mutant: st
     assert stale_reads(rows) == []
 
 
+@pytest.mark.slow
 def test_every_operation_is_completed_and_the_end_is_calm() -> None:
     trace = run(7, faults=("loss", "partition", "crash"))
     invoked = trace.is_kind(Kind.INVOKE).sum()
@@ -197,6 +198,7 @@ def test_an_operation_that_nobody_answers_is_left_open_and_its_process_ends() ->
         assert all(kind != "invoke" for kind in sequence[1::2]), f"{process} is not sequential"
 
 
+@pytest.mark.slow
 def test_written_values_are_unique() -> None:
     rows = rows_of(run(2))
     writes = [row for row in rows if row["kind"] == "invoke" and row["f"] != "read"]
@@ -247,6 +249,7 @@ def test_claims_are_the_same_under_a_mutant(mutant: str) -> None:
     assert simulate(Simulation(3, 0, mutant=mutant, operations=5)).run.claims == PROTOCOL.claims
 
 
+@pytest.mark.slow
 def test_a_synchronous_network_keeps_its_bound() -> None:
     trace = simulate(
         Simulation(5, 4, "sync", ("loss", "duplication", "reordering", "partition"), operations=200)

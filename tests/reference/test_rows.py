@@ -30,7 +30,7 @@ def processes(seed: int) -> tuple[str, ...]:
     return trace.processes[: trace.components]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_clocks_follow_their_definitions(seed: int) -> None:
     place = {name: i for i, name in enumerate(processes(seed))}

@@ -56,7 +56,7 @@ def test_the_definitions_hold_too(name: str) -> None:
         assert not definition(rows, id, ("n1", "n2", "n3"), True)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "fault"), [(n, f) for n, p in BOTH.items() for f in p.faults])
 def test_every_fault_is_tolerated(name: str, fault: str) -> None:
     trace = BOTH[name].simulate(Simulation(4, 3, faults=(fault,), operations=2000), None)
@@ -64,7 +64,7 @@ def test_every_fault_is_tolerated(name: str, fault: str) -> None:
     assert analyze(trace, check=[f"snapshot.{name}"]).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_every_mutant_is_caught_within_twenty_seeds(name: str, mutant: str) -> None:
     protocol = BOTH[name]
@@ -92,7 +92,7 @@ EXPECTED = {
 }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_the_rule_that_a_mutant_breaks_is_the_first_one_told(name: str, mutant: str) -> None:
     trace = BOTH[name].simulate(Simulation(4, 0, mutant=mutant), None)

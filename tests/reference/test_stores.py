@@ -374,7 +374,7 @@ def same_updates_same_state(rows: list[dict[str, Any]]) -> bool:
     return all(len(digests) == 1 for digests in states.values())
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> None:
@@ -392,7 +392,7 @@ def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> Non
     assert trace.run.quiescent is True
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("fault", protocols()["abd"].faults)
 def test_every_fault_is_tolerated(store: str, fault: str) -> None:
@@ -473,7 +473,7 @@ def test_every_mutant_has_its_seed() -> None:
     }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("store", "mutant"), CAUGHT)
 def test_every_mutant_is_caught_by_the_check_that_it_names(store: str, mutant: str) -> None:
     trace = run(store, CAUGHT[store, mutant], mutant)
@@ -492,7 +492,7 @@ def test_which_mutants_make_states_of_the_same_updates_differ(store: str, mutant
     assert same_updates_same_state(rows) is (caught_by != "consistency.strong-eventual")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", ["lost-tombstone", "non-commutative-merge"])
 def test_replicas_of_the_broken_eventual_store_stay_apart(mutant: str) -> None:
     assert not converged(rows_of(run("eventual-kv", CAUGHT["eventual-kv", mutant], mutant)))

@@ -526,6 +526,7 @@ async def received(reader: asyncio.StreamReader) -> Frame | None:
     return await receive(reader)
 
 
+@pytest.mark.slow
 def test_a_node_exits_when_its_standard_input_closes(tmp_path: Path) -> None:
     """Where the kernel does not kill it along with its parent."""
 

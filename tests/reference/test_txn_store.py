@@ -39,7 +39,7 @@ X = Span(0, 0)
 Y = Span(1, 1)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("control", CONTROLS)
 @pytest.mark.parametrize(
     "faults", [("crash", "partition"), ("loss", "duplication", "reordering")], ids=",".join

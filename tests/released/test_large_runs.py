@@ -49,6 +49,7 @@ def is_packed(trace, name):
     return isinstance(trace.get(name).stored_values, Packed)
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("name", "expected"), [("time_ns", 17), ("rare", 8)])
 def test_a_change_in_place_shows_in_later_reads_and_files(trace, name, expected, tmp_path):
     trace.get(name).values[1] += 7

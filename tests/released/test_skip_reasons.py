@@ -106,6 +106,7 @@ def test_a_plugins_reason_has_the_code_other():
     assert SetAsides.of(entries).codes == {"malformed": 2, "other": 1}
 
 
+@pytest.mark.slow
 def test_a_result_has_the_codes_beside_the_sentences(tmp_path):
     path = tmp_path / "run.jsonl"
     rows = [{"process": "a", "kind": "internal"}] * 5 + [{"kind": "internal"}]

@@ -6,6 +6,8 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.report.browser import Tab
 from tests.report.runs import Script, figure8, hostile, quiet, stale_read
 from tracekit.execution import Execution
@@ -22,6 +24,7 @@ def points(figure: Any) -> dict[str, float]:
     }
 
 
+@pytest.mark.slow
 def test_latencies_are_those_of_the_operations() -> None:
     _, execution = stale_read()
     assert points(charts.latency(execution)) == {"c1:0": 0.003, "c1:2": 0.003, "c2:0": 0.003}

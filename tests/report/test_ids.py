@@ -73,6 +73,7 @@ def test_a_finding_opens_on_its_id_and_leads_to_the_others(
     assert "#ids?id=ord-10" in tab.page.url
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "options", [("--report-lines", "none"), (*DESCRIBED, "--line", "charged => ignore")]
 )

@@ -202,6 +202,7 @@ def test_piped_lines_are_kept(tmp_path: Path) -> None:
     assert texts(lines_of(tmp_path / "report.html")) == calls(3)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "written"),
     [
@@ -225,6 +226,7 @@ def test_headers_and_records_of_several_lines_count_as_used(
     assert all(unpack(lines["used"]))
 
 
+@pytest.mark.slow
 def test_each_run_of_a_file_has_its_own_lines(tmp_path: Path) -> None:
     log = [
         "=== RUN   TestA",

@@ -15,6 +15,8 @@ from tracekit.report.html import lines
 from tracekit.report.html.data import Report
 from tracekit.report.html.server import ReportServer
 
+pytestmark = pytest.mark.slow
+
 CURRENT = ".lines-row[aria-selected=true]"
 MARKUP = "<img src=x onerror=alert(1)></script> truncating log (1/2) of cart:12"
 

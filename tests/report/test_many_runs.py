@@ -141,6 +141,7 @@ def test_given_groups_are_escaped_or_withheld(tmp_path: Path, lines: str, quotes
     assert text.count("&lt;u&gt;secret") == quotes
 
 
+@pytest.mark.slow
 def test_healthy_runs_cost_a_line_and_take_no_room_from_a_failure(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -158,6 +159,7 @@ def test_healthy_runs_cost_a_line_and_take_no_room_from_a_failure(
     assert sizes[1] - sizes[0] < 1800 * 100
 
 
+@pytest.mark.slow
 def test_a_large_group_leaves_room_for_a_small_one(tmp_path: Path) -> None:
     groups = [RunGroup(Status.VIOLATED, "a", tuple(range(99))), RunGroup(Status.STUCK, "b", (99,))]
     write_report([figure8()] * 100, tmp_path / "page.html", groups=groups, size=1_500_000)

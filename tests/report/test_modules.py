@@ -22,6 +22,8 @@ from tracekit.report.html.part import part_of
 from tracekit.report.html.scripts import bundle
 from tracekit.trace.schema import Kind
 
+pytestmark = pytest.mark.slow
+
 RUNS = 30
 ASK = """async (runs) => {
   const { Events } = modules["events"], { integers } = modules["packing"];

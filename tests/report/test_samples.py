@@ -23,6 +23,8 @@ from tracekit.report.html.data import Report
 from tracekit.report.html.page import page
 from tracekit.trace.schema import Kind
 
+pytestmark = pytest.mark.slow
+
 SAMPLES = {
     path.stem: path
     for path in sorted((Path(__file__).parents[2] / "sample_traces").glob("*.parquet"))

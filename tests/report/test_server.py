@@ -39,6 +39,7 @@ def test_events_are_fetched_where_somebody_looks(server: ReportServer, tab: Tab)
     tab.says(".relations", f"{len(run.happens_before.past(run.trace.find('n2:333'))):,} before")
 
 
+@pytest.mark.slow
 def test_only_a_client_that_knows_the_address_gets_anything(server: ReportServer) -> None:
     assert server.server_address[0] == "127.0.0.1"
     answers = {

@@ -221,6 +221,7 @@ def test_of_thousands_of_snapshots_the_violated_ones_are_listed() -> None:
     assert "Violated: 150. Holds: 2,850." in render_report(result, result.require_execution())
 
 
+@pytest.mark.slow
 def test_a_page_with_part_of_the_run_has_the_events_at_every_cut() -> None:
     chatter = [{"process": "a", "kind": "internal"}] * 100
     result = analyze_rows([row for id in range(40) for row in chatter + log_results(id, 10)])

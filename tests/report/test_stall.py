@@ -105,6 +105,7 @@ def test_a_suspicion_without_an_event_or_a_chart_comes_first(log: Path) -> None:
     assert "MAYBE STUCK</h1>" in page
 
 
+@pytest.mark.slow
 def test_a_remark_is_only_listed(log: Path) -> None:
     page = render(analyze_with_stall(log, state=State.NOTED), log)
     assert list_articles(page).index("stall") > 0
@@ -112,6 +113,7 @@ def test_a_remark_is_only_listed(log: Path) -> None:
     assert ERROR not in page
 
 
+@pytest.mark.slow
 def test_a_safety_violation_comes_before_the_stall(log: Path) -> None:
     write_stuck_log(log, opening="n2 leads term 1")
     articles = list_articles(render(tracekit.analyze(log, lines=LINES, checks="progress"), log))
@@ -119,12 +121,14 @@ def test_a_safety_violation_comes_before_the_stall(log: Path) -> None:
     assert "stall" in articles
 
 
+@pytest.mark.slow
 def test_without_lines_quotes_keep_only_their_counts_and_places(log: Path) -> None:
     page = render(tracekit.analyze(log, lines=LINES, checks="progress"), log, "none")
     assert ERROR not in page
     assert "<b>60 ×</b>" in page
 
 
+@pytest.mark.slow
 def test_ignored_lines_are_quoted_only_on_request(log: Path) -> None:
     result = tracekit.analyze(log, lines=[*LINES, "cannot write => ignore"])
     assert ERROR not in render(result, log)

@@ -14,6 +14,8 @@ from tracekit.cli.main import main
 from tracekit.report.html import write_report
 from tracekit.report.html.axis import Numbering
 
+pytestmark = pytest.mark.slow
+
 FAMILIES = {
     "raft-lost-entry": "Raft",
     "chandy-lamport": "Balances and channels",
@@ -106,7 +108,6 @@ def go_to(tab, text):
     tab.page.keyboard.press("Enter")
 
 
-@pytest.mark.slow
 def test_the_menu_leads_to_the_logs_at_an_election_and_the_commits_in_a_partition(
     tab, tmp_path, readme_run
 ):
@@ -141,7 +142,6 @@ def test_the_menu_leads_to_the_logs_at_an_election_and_the_commits_in_a_partitio
     )
 
 
-@pytest.mark.slow
 def test_a_page_with_part_of_a_run_has_the_exact_state_wherever_it_has_all_events(
     tab, tmp_path, readme_run
 ):
@@ -195,7 +195,6 @@ def test_every_way_of_stepping_moves_the_same_cursor(tab, tmp_path):
     assert cursor_of(tab) == "n1:109"
 
 
-@pytest.mark.slow
 def test_a_dragged_cut_is_in_the_url_and_says_if_it_is_impossible(tab, tmp_path):
     result = result_of("lamport-mutex")
     open_report(tab, tmp_path, result, "run?cut=10.10.10")
@@ -209,7 +208,6 @@ def test_a_dragged_cut_is_in_the_url_and_says_if_it_is_impossible(tab, tmp_path)
     assert tab.text(".position").startswith("At an impossible cut")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [1280, 390])
 def test_the_panel_is_visible_without_scrolling_and_finds_any_key(tab, tmp_path, width):
     open_report(
@@ -228,14 +226,12 @@ def test_the_panel_is_visible_without_scrolling_and_finds_any_key(tab, tmp_path,
     assert read_panel(tab)[first] == "read k3 (c1 #1)"
 
 
-@pytest.mark.slow
 def test_a_link_to_a_fault_moves_the_cursor(tab, tmp_path):
     open_report(tab, tmp_path, result_of("raft-stale-reads"))
     tab.page.locator(".around a:visible", has_text="the partition ended").click()
     tab.says(".position", "After nemesis:2")
 
 
-@pytest.mark.slow
 def test_a_search_for_a_stale_key_keeps_the_replicas_at_the_read(tab, tmp_path):
     store = SplitStore(tmp_path)
     result = tracekit.analyze(store.files, lines=CALLS)

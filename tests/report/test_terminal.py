@@ -40,6 +40,7 @@ def test_no_width_is_too_odd() -> None:
         assert render(result, verbose=True, width=width) and overview(execution, width), width
 
 
+@pytest.mark.slow
 def test_of_many_violations_the_cause_is_explained_and_the_others_are_named() -> None:
     result = analyze(SAMPLES / "raft-lost-entry.parquet")
     brief = render(result)

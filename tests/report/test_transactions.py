@@ -12,6 +12,8 @@ from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.report.html import write_report
 
+pytestmark = pytest.mark.slow
+
 RING = ";".join(f"c{k}: r <b>{k} null, w <b>{(k + 1) % 10} 1" for k in range(10))
 GROUNDED = (
     "a: w x 1, w p 1; b: r p 1, w q 1; c: r q 1, w x 2, w y 1; d: r y 1, w z 1; e: r z 1, r x 1"

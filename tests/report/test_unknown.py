@@ -12,6 +12,8 @@ from tests.report.runs import end_times_only, quiet
 from tracekit.cli.main import main
 from tracekit.report.html import write_report
 
+pytestmark = pytest.mark.slow
+
 CASES = Path(__file__).parents[1] / "cases"
 
 

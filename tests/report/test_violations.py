@@ -46,7 +46,7 @@ def test_all_counted_violations_are_listed(sample):
         assert after.violations[: len(before.violations)] == before.violations
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_each_listed_witness_is_a_counterexample_on_its_own(tmp_path, seed):
     chance = random.Random(seed)

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from click.testing import CliRunner
 
 from tests.inputs.read.formats.tracing.spans import span, trace_of
 from tests.report.browser import Tab
 from tracekit.cli.main import tracekit_command
+
+pytestmark = pytest.mark.slow
 
 
 def test_it_opens_with_the_failed_request_and_leads_to_the_slowest(

@@ -15,6 +15,8 @@ import pytest
 
 import tracekit
 
+pytestmark = pytest.mark.slow
+
 PAGE = (Path(__file__).parents[2] / "docs/guides/pytest.md").read_text()
 
 UNUSED = """
@@ -100,13 +102,11 @@ def run_pytest(folder: Path, *options: str, **files: str) -> subprocess.Complete
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
 
-@pytest.mark.slow
 def test_a_project_that_does_not_use_it(tmp_path: Path) -> None:
     done = run_pytest(tmp_path, test_unused=UNUSED)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_asserts_of_an_installed_tracekit_are_not_rewritten(tmp_path: Path) -> None:
     # as pytest does for a package with a plugin
     marks = 'import pytest\npytest.register_assert_rewrite("tracekit")'
@@ -114,7 +114,6 @@ def test_asserts_of_an_installed_tracekit_are_not_rewritten(tmp_path: Path) -> N
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_another_plugins_fixture_of_the_same_name_wins(tmp_path: Path) -> None:
     other = (
         'import pytest\n@pytest.fixture(name="recorder", scope="session")\n'
@@ -130,7 +129,6 @@ def test_another_plugins_fixture_of_the_same_name_wins(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_a_conftest_can_extend_the_fixture(tmp_path: Path) -> None:
     conftest = "import pytest\n@pytest.fixture\ndef recorder(recorder): return recorder.wrap({})"
     done = run_pytest(
@@ -141,7 +139,6 @@ def test_a_conftest_can_extend_the_fixture(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_a_conftest_can_import_the_fixture(tmp_path: Path) -> None:
     test = 'def test(recorder): store = recorder.wrap({}); store["x"] = 1; store.get("x")'
     done = run_pytest(
@@ -150,7 +147,6 @@ def test_a_conftest_can_import_the_fixture(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_a_project_that_does(tmp_path: Path) -> None:
     counter, *passing, cache = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
     mended = cache.replace("self.cache[key] = value", "self.cache[key] = self.disk.get(key)")

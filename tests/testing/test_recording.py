@@ -42,6 +42,7 @@ def use_lock(lock: Any, n: int) -> None:
         lock.acquire(blocking=False)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("make", "model", "use"),
     [
@@ -145,6 +146,7 @@ def test_an_operation_lasts_until_its_future_or_awaitable_ends() -> None:
             recorder.check()
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*fork")
 @needs_unix
 def test_a_child_that_dies_has_been_recorded_and_logs_are_joined() -> None:

@@ -32,6 +32,7 @@ def test_no_known_name_is_mistaken_for_another():
     ]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "second",
     [

@@ -40,6 +40,7 @@ def judge(text: str) -> Result:
     return analyze(recording(text), check=[TERM, VOTE, LEADERS])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "time", [20, 53, 900], ids=["before both", "between the elections", "its clock is ahead"]
 )

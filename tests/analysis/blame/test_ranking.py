@@ -64,6 +64,7 @@ class TestOrder:
             20,
         )
 
+    @pytest.mark.slow
     def test_a_followed_run_prints_the_cause_first(self) -> None:
         violations = sorted(
             analyze(sample("raft-two-leaders")).violations, key=lambda violation: violation.check
@@ -73,6 +74,7 @@ class TestOrder:
             "raft.one-vote-per-term",
         )
 
+    @pytest.mark.slow
     def test_stronger_levels_follow_from_the_weakest(self) -> None:
         (weakest, cause), *others = order(analyze(sample("txn-store-read-uncommitted")))
         assert (weakest, cause) == ("isolation.read-committed", None)
@@ -179,6 +181,7 @@ class TestNoFalseStatements:
     def test_the_crash_of_a_coordinator_explains_what_it_missed(self) -> None:
         assert not analyze(sample("two-phase-commit-blocks"))["timing.synchrony"].facts["hints"]
 
+    @pytest.mark.slow
     def test_no_stale_reads_is_said_only_where_none_is_possible(self) -> None:
         def remark(text: str, skew_ns: int = 0) -> str:
             return analyze(recording(text), options=Options(skew_ns=skew_ns))[

@@ -135,6 +135,7 @@ def test_causes_agree_with_the_whole_run(protocol, mutant):
     assert compared
 
 
+@pytest.mark.slow
 def test_the_cause_of_a_stale_read_is_found_in_spans(tmp_path):
     def call(number, name, start, **more):
         return span(number, "client", start, start + 4, service="shop", op=name, key="x", **more)

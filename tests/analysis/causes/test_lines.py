@@ -207,7 +207,7 @@ def test_a_file_that_a_trace_names_is_never_opened(tmp_path):
     assert result.violations and "hidden" not in json.dumps(result.to_json())
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "line"),
     [

@@ -85,7 +85,7 @@ def searched(tmp_path_factory):
     return draw
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("message", "first", "second"),
     [

@@ -85,6 +85,7 @@ def test_a_fault_is_placed_in_its_phase(start: int, when: str) -> None:
     assert cause == f"n1 served the read. {when}, n1 was paused."
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("acquired", "is_named"), [(900, True), (4100, False)])
 @pytest.mark.parametrize("check", [LINEARIZABLE, "lock.mutual-exclusion"])
 def test_a_holder_is_named_if_it_was_paused_with_the_lock(

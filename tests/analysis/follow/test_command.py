@@ -200,6 +200,7 @@ def test_the_baseline_accepts_what_it_lists(capsys):
     assert capsys.readouterr().out.count("c2 read") == 1
 
 
+@pytest.mark.slow
 def test_control_sequences_from_a_log_are_not_printed(capsys):
     name = "\x1b[2J##[error]c"
     append(

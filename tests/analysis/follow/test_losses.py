@@ -111,7 +111,7 @@ def test_lost_lines_cause_neither_a_pass_nor_a_false_alarm(scheme, stale):
     assert bool(screen.violations) == (result.exit_code == 1)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("horizon", [10, 5000])
 def test_lines_that_reach_the_old_file_late_withdraw_a_violation(horizon):
     def rotate_and_read():
@@ -145,7 +145,7 @@ def test_a_response_after_a_loss_may_belong_to_another_call(before, after):
     assert result.exit_code == 3 and not screen.violations
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "after"),
     [

@@ -14,6 +14,8 @@ from tracekit.analysis.follow.checkpoint_task import describe_task
 from tracekit.inputs.config import Config
 from tracekit.inputs.whole.one_file import read_trace
 
+pytestmark = pytest.mark.slow
+
 SAMPLES = [
     "raft-figure8", "raft-two-leaders-in-term", "history-two-cas", "history-read-before-write",
     "channel-never-delivered", "channel-received-but-never-sent", "vector-missing-merge", "lamport-went-back",
@@ -26,7 +28,6 @@ def path_of(name):
     return ROOT / f"sample_traces/{name}.parquet"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("horizon", "is_split", "share"), [(5000, True, 1), (10, False, 0.8), (10, True, 0.8)]
 )
@@ -43,7 +44,6 @@ def test_samples_that_arrive_at_random_paces_get_the_whole_verdicts_or_unknown(
     assert total["equal"] >= share * (total["equal"] + total["unknown"]) and total["printed"]
 
 
-@pytest.mark.slow
 def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
     paths = write_logs(read_trace(path_of("pbft-too-many-byzantine")), tmp_path, split=True)
     logs = {str(path): path.read_bytes() for path in paths}
@@ -58,7 +58,6 @@ def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
     }
 
 
-@pytest.mark.slow
 def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch):
     data = write_logs(read_trace(path_of("raft-figure8")), tmp_path, split=False)[0].read_bytes()
     chunks = [

@@ -17,6 +17,8 @@ from tracekit.inputs.recognize.choice import restore_choice
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
 
+pytestmark = pytest.mark.slow
+
 MAPPING = """[lines]
 "{process} leads term {term}" = "leader"
 "{process} stands in term {term}" = "candidate?"
@@ -103,13 +105,11 @@ def test_a_stall_is_told_once_and_does_not_fail_the_run_if_it_ends():
     assert result.stall is None and result["progress"].verdict is Verdict.HOLDS
 
 
-@pytest.mark.slow
 def test_a_repair_does_not_end_a_stall():
     _, screen = follow_phases(HEALTHY, STALLED, ["test kills n2", "test starts n2"], WAITING)
     assert changes(screen) == ["began stuck commit"]
 
 
-@pytest.mark.slow
 def test_a_stall_ends_only_when_the_process_that_waits_moves():
     behind = [*commits(21, 22, ("n1", "n2")), *["n1 sends entries", "n3 rejects them"] * 30]
     others_go_on = ["test kills n2", "test starts n2", *commits(23, 23, ("n1", "n2"))]
@@ -118,20 +118,17 @@ def test_a_stall_ends_only_when_the_process_that_waits_moves():
     assert screen.stalls[1][2].endswith("ended at run.log:153.")
 
 
-@pytest.mark.slow
 def test_a_process_comes_back_from_a_panic():
     _, screen = follow_phases(HEALTHY, PANIC, commits(21, 22))
     assert changes(screen) == ["began stuck panic", "ended stuck panic"]
 
 
-@pytest.mark.slow
 def test_a_stall_is_only_suspected_once_events_are_dropped(few_events):
     result, screen = follow_phases(HEALTHY, STALLED, RECOVERED, horizon=5)
     assert changes(screen) == ["began suspected commit", "ended suspected commit"]
     assert result["progress"].verdict is Verdict.UNKNOWN
 
 
-@pytest.mark.slow
 def test_an_old_crash_and_an_old_leader_are_remembered(few_events):
     campaigns = [f"n4 stands in term {term}" for term in range(2, 12)]
     idle = [line for one in campaigns for line in (one, "n1 sends a heartbeat", "n2 hears it")]
@@ -140,7 +137,6 @@ def test_an_old_crash_and_an_old_leader_are_remembered(few_events):
     assert not screen.stalls
 
 
-@pytest.mark.slow
 def test_a_stall_whose_start_is_dropped_has_not_ended(few_events):
     others = [f"n4 stands in term {term}" for term in range(2, 80)]
     others = [line for one in others for line in (one, "n1 sends a heartbeat")]
@@ -149,7 +145,6 @@ def test_a_stall_whose_start_is_dropped_has_not_ended(few_events):
     assert result["progress"].verdict is Verdict.UNKNOWN
 
 
-@pytest.mark.slow
 def test_a_stall_outlasts_its_lines(few_lines):
     result, screen = follow_phases(HEALTHY, WAITING, STALLED, WAITING, WAITING)
     assert changes(screen) == ["began stuck commit"]
@@ -164,7 +159,6 @@ def test_a_panic_among_dropped_lines_is_not_a_pass(few_lines):
     assert result["progress"].verdict is Verdict.UNKNOWN
 
 
-@pytest.mark.slow
 def test_lines_are_numbered_anew_after_a_rotation():
     healthy, stalled = stamp(HEALTHY, STALLED)
     append(healthy)
@@ -175,14 +169,12 @@ def test_lines_are_numbered_anew_after_a_rotation():
     assert result.stall.quotes
 
 
-@pytest.mark.slow
 def test_a_log_that_lags_is_not_a_stall(tmp_path):
     paths = write_logs(read_trace(ROOT / "sample_traces/raft-healthy.parquet"), tmp_path, True)
     _, screen = follow(at_random_paces(paths, random.Random(2), 8))
     assert not screen.stalls
 
 
-@pytest.mark.slow
 def test_a_pipe_that_goes_idle_is_searched():
     stalled, recovered = stamp(HEALTHY + STALLED, RECOVERED)
     with following("-", "--from", "lab.toml", "--check", "progress") as run:
@@ -194,7 +186,6 @@ def test_a_pipe_that_goes_idle_is_searched():
         assert run.end() == 0, run.text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("horizon", "verdict"), [(5000, "violated"), (5, "unknown")])
 def test_resuming_does_not_make_a_stuck_run_pass(horizon, verdict):
     append(*stamp(HEALTHY + STALLED))

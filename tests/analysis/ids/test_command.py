@@ -32,6 +32,7 @@ def test_a_wrong_option_is_refused(options, message):
     assert message in output
 
 
+@pytest.mark.slow
 def test_an_unknown_log_suggests_its_id():
     write_timed({"logs/shop.log": HEALTHY})
     assert f"--per '{PER}'" in command("analyze", "logs")[1]
@@ -42,6 +43,7 @@ def test_an_unknown_log_suggests_its_id():
     assert f"no line has the key job try --per '{PER}'" in output
 
 
+@pytest.mark.slow
 def test_rules_come_from_settings_and_go_into_baselines_and_ci_formats():
     write_timed(TWICE)
     Path("tracekit.toml").write_text(f'per = "{PER}"\nrule = ["charged at most once"]\n')
@@ -55,6 +57,7 @@ def test_rules_come_from_settings_and_go_into_baselines_and_ci_formats():
     assert command("analyze", "run.log", "--baseline", "known.json")[0] == 1
 
 
+@pytest.mark.slow
 def test_the_json_fits_its_schema():
     document = json.loads(command("analyze", *write_timed(TWICE), *OPTIONS, "--format", "json")[1])
     schema = Path(tracekit.__file__).with_name("result.schema.json")
@@ -62,6 +65,7 @@ def test_the_json_fits_its_schema():
     assert [group["count"] for group in document["ids"]["groups"]] == [8, 1]
 
 
+@pytest.mark.slow
 def test_a_rule_adds_to_the_other_checks():
     logs = {"shop.log": TWICE, "n.log": "1 n1 leads term 1 / 2 n2 leads term 1"}
     result = tracekit.analyze(write_timed(logs), lines=LEADER, per=PER, rules=OPTIONS[-1])
@@ -71,6 +75,7 @@ def test_a_rule_adds_to_the_other_checks():
     }
 
 
+@pytest.mark.slow
 def test_two_runs_with_the_same_ids_are_not_taken_for_one():
     write_timed({"runs/1/shop.log": HEALTHY, "runs/2/shop.log": HEALTHY.replace("2 ch", "3 ch")})
     code, output = command("analyze", "runs", *OPTIONS)

@@ -17,6 +17,7 @@ THEN = "queued followed by charged"
 TWO_IDS = ["queued {id}", "as task {id}"]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("header", "line", "per"), [
     ("", "STEP order_id=ID amount=7", "order_id"),
     ("", 'msg="STEP" parent_order_id=7 orderId="ID"', "order_id"),
@@ -68,6 +69,7 @@ def test_a_line_with_two_ids_merges_neither():
     assert outcome(log, THEN, per=TWO_IDS, complete=True) == "o-2"
 
 
+@pytest.mark.slow
 def test_a_task_of_several_orders_accuses_none():
     log = "queued o-1 as task t1 / queued o-2 as task t1 / queued o-3 as task t3 / t1 charged / t1 charged / t3 charged"
     assert outcome(log, ONCE, per=TWO_IDS) == "unknown"

@@ -12,6 +12,7 @@ ECHOES = "7 charged o-3 / 8 o-1 returned charged / 9 o-2 returned charged / 11 o
 TRACEBACK = 'Traceback (most recent call last): /   File "a.py", line 3, in pay /     log("charged") / KeyError: 7'
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("more", "rule", "expected", "if_complete"), [
     ("9 idle", THEN, "unknown", "o-3"),
     ("999 idle", f"{THEN} within 1s", "unknown", "o-3"),
@@ -34,6 +35,7 @@ def test_a_missing_step_needs_a_deadline_or_complete_logs(more, rule, expected, 
     assert outcome(f"{HEALTHY} / {more}", rule, complete=True) == if_complete
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("more", "rule", "expected"), [
     ("9 charged o-1", ONCE, "o-1"),
     ("9 charged o-1 and o-2", ONCE, "o-1 o-2"),
@@ -71,6 +73,7 @@ def test_settling_ends_the_run_but_does_not_begin_it():
     assert outcome(f"{HEALTHY} / 9 shipped o-3", AFTER, settle=5) == "unknown"
 
 
+@pytest.mark.slow
 def test_a_deadline_must_pass_in_every_log_that_has_the_step():
     logs = {"a.log": f"{HEALTHY} / 5001 idle", "b.log": "7 charged o-2"}
     assert outcome(logs, f"{THEN} within 1s") == "unknown"
@@ -78,6 +81,7 @@ def test_a_deadline_must_pass_in_every_log_that_has_the_step():
     assert outcome(logs, f"{THEN} within 1s") == "o-3"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("worker", "skew", "expected"), [
     ("475 charged o-1", 0, "holds"),
     ("474 charged o-1", 0, "o-1"),
@@ -96,6 +100,7 @@ def test_the_order_between_logs_allows_for_their_clocks(worker, skew, expected):
     assert outcome(logs, "charged only after queued", complete=True, skew=skew) == expected
 
 
+@pytest.mark.slow
 def test_a_worker_may_be_cut_off_before_its_first_step():
     logs = {"web.log": "1 queued o-1 / 2 queued o-2", "w1.log": "3 charged o-1 / 5001 idle"}
     assert outcome(logs | {"w2.log": "1 ready"}, f"{THEN} within 1s") == "unknown"
@@ -108,6 +113,7 @@ def test_no_deadline_passes_before_a_log_begins():
     assert outcome(logs, f"{THEN} within 1s") == "o-3"
 
 
+@pytest.mark.slow
 def test_dates_without_a_year_keep_their_order():
     web = {"web.log": "Dec 31 23:59:58 queued o-1"}
     assert outcome(web | {"w.log": "Jan  1 00:00:01 charged o-1"}, f"{THEN} within 5s") == "holds"
@@ -123,6 +129,7 @@ def test_concatenated_logs_are_ordered_by_their_times():
     assert outcome(log, THEN, complete=True) == "holds"
 
 
+@pytest.mark.slow
 def test_processes_that_share_a_file_may_log_out_of_order():
     log = "3 INFO worker: charged o-1 / 5 INFO web: queued o-1"
     for rule in (THEN, "charged only after queued"):
@@ -132,12 +139,14 @@ def test_processes_that_share_a_file_may_log_out_of_order():
         assert outcome(log.replace("worker", "web"), rule, complete=True) == "o-1"
 
 
+@pytest.mark.slow
 def test_a_log_without_times_has_an_order_but_no_deadlines():
     assert outcome("queued o-1 / charged o-1", THEN) == "holds"
     assert outcome("queued o-1 / charged o-1", f"{THEN} within 1s") == "unknown"
     assert outcome("queued o-1 / charged o-1 / charged o-1", ONCE) == "o-1"
 
 
+@pytest.mark.slow
 def test_a_copy_of_a_log_accuses_nobody():
     logs = {"app.log": HEALTHY, "all.log": HEALTHY}
     assert outcome(logs, ONCE) == "unknown"

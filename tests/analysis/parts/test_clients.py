@@ -48,7 +48,7 @@ def busy(key, first, count):
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [Partitioner, Windower])
 def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
     use_only(monkeypatch, kind)
@@ -112,6 +112,7 @@ def test_keys_that_begin_with_different_values_do_not_hold():
     assert in_parts(trace, 4, model="kv:initial=any").verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_a_first_value_that_another_part_writes_does_not_hold():
     trace = calls(operations("c1 write x 7", "c1 write x 8", "c2 read y 7", "c2 write y 1"))
     assert whole(trace).verdict is in_parts(trace, 4).verdict is Verdict.UNKNOWN
@@ -124,6 +125,7 @@ def test_a_response_that_names_another_key_does_not_hold(rows):
     assert whole(trace).verdict is in_parts(trace, rows).verdict is Verdict.UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_skipped_row_is_not_taken_for_the_half_of_a_call_in_each_part():
     """One skipped row cannot account for two calls that lack their responses, although each part
     has only one.
@@ -157,6 +159,7 @@ def test_a_model_with_one_object_is_not_partitioned_by_key():
     assert in_parts(trace, 2, model="unique-ids").verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_weaker_models_follow_only_if_the_clients_take_turns():
     trace = history(3, keys=8, wrong=0, initial=None, skew=0, silent=0, cas=0, values=None)
     assert in_parts(trace, 50)["consistency.causal"].implied_by == LINEARIZABLE

@@ -136,6 +136,7 @@ def test_a_promise_known_only_through_another_instance_makes_the_quorum_unknown(
     assert verdicts(written(timed(lines)), "paxos.quorum", 1) == "holds, unknown"
 
 
+@pytest.mark.slow
 def test_promises_heard_only_in_other_instances_make_the_quorum_unknown():
     lines = [
         *PAXOS,
@@ -213,6 +214,7 @@ def test_a_vote_known_only_through_another_transaction_makes_validity_unknown():
     assert verdicts(written(timed(lines)), "atomic-commit.validity", 1) == "holds, unknown"
 
 
+@pytest.mark.slow
 def test_the_recorders_order_does_not_stand_in_for_a_vote_that_never_arrived():
     lines = [*transaction(2), *transaction(1)[:5], transaction(1)[6]]
     indexed = written(f"{line} index={k}" for k, line in enumerate(lines))
@@ -243,6 +245,7 @@ def test_an_expiry_known_only_through_other_messages_makes_the_lease_unknown():
     assert verdicts(written(lines), "lock.lease", 1) == "violated, unknown"
 
 
+@pytest.mark.slow
 def test_a_server_of_other_locks_may_have_released_one_unrecorded():
     grants = [f"a lock.grant lock.name=l lock.holder={holder}" for holder in "cd"]
     lines = [

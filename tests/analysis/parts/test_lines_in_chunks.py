@@ -20,6 +20,8 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import ByLines, as_options
 from tracekit.inputs.whole.one_file import read_file
 
+pytestmark = pytest.mark.slow
+
 LEADER = "leads term {term} => leader"
 VOTE = "votes for {candidate} in {term} => vote"
 STEPS = 60
@@ -189,7 +191,6 @@ def counts(trace):
     return [(one.total, one.used, one.ignored, one.templates) for one in trace.accounts]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("system", IN_PIECES)
 def test_resumed_pieces_have_the_events_and_counts_of_the_whole_log(system, seed=0):
     path = write(system, True, seed)[0]
@@ -234,7 +235,6 @@ def test_a_followed_run_gets_the_same_verdict(system, has_bug, seed=0, horizon=5
         assert screen.early
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("term", "expected"), [(1, 3), (2, 0)])
 def test_separate_tests_are_not_accused_in_pieces(term, expected, monkeypatch, capsys):
     idle = b"idle\n" * 100
@@ -270,7 +270,6 @@ def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):
     assert len(runs) == 3 and list(map(verdicts, runs)) == list(map(verdicts, whole))
 
 
-@pytest.mark.slow
 def test_a_template_may_match_late_but_must_match_by_the_end():
     first = [b"leads term 1\nvoted late for 2 in 1\n", b"idle\n" * 50]
     scripts = {
@@ -282,7 +281,6 @@ def test_a_template_may_match_late_but_must_match_by_the_end():
         follow_lines({"n1.log": Script(first, closes=False)}, [LEADER, VOTE])
 
 
-@pytest.mark.slow
 def test_a_candidate_may_log_its_first_line_later():
     scripts = {
         "ann.log": Script([b"votes for bob in 1\n"]),
@@ -291,28 +289,24 @@ def test_a_candidate_may_log_its_first_line_later():
     assert follow_lines(scripts, [LEADER, VOTE])[0].exit_code == 0
 
 
-@pytest.mark.slow
 def test_a_name_that_changes_its_meaning_after_a_window_blocks_a_pass():
     votes = "".join(f"n1 votes for 2 in {term}\n" for term in range(1, 200)).encode()
     scripts = {"all.log": Script([votes, b"", b"n2 votes for 2 in 300\n"])}
     assert follow_lines(scripts, ["{process} " + VOTE], horizon=5)[0].exit_code == 3
 
 
-@pytest.mark.slow
 def test_an_error_names_the_line_in_the_file():
     scripts = {"n1.log": Script([b"leads term 1\n" * 100, b"leads term two\n"])}
     with pytest.raises(TracekitError, match=r"n1\.log:101"):
         follow_lines(scripts, [LEADER])
 
 
-@pytest.mark.slow
 def test_a_column_that_no_line_has_is_an_error():
     scripts = {"n1.log": Script([b"sent at 1\n", b"sent at 2\n"])}
     with pytest.raises(TracekitError, match="neither a placeholder"):
         follow_lines(scripts, ["sent at {lamport} => send message={id}"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("second", ["n1.log", "n2.log"])
 def test_several_runs_cannot_be_followed(second):
     scripts = {"n1.log": Script([b"RUN\nleads term 1\n"]), "n2.log": Script([b"RUN\n"])}
@@ -321,7 +315,6 @@ def test_several_runs_cannot_be_followed(second):
         follow_lines(scripts, ["RUN => new-run", LEADER])
 
 
-@pytest.mark.slow
 def test_a_log_in_a_known_format_is_not_ignored():
     event = {"process": "n2", "kind": "internal", "name": "raft.become_leader", "raft.term": 1}
     scripts = {

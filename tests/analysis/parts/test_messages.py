@@ -71,6 +71,7 @@ def test_a_cycle_of_messages_is_never_a_pass():
     } == {"violated, unknown"}
 
 
+@pytest.mark.slow
 def test_a_message_that_was_never_sent_is_found_by_its_id():
     lines = [*message(1), *chatter(10), "b receive m message=2 peer=a", *chatter(50)]
     assert (
@@ -104,6 +105,7 @@ def test_an_id_that_is_reused_in_a_later_window_is_never_a_pass(id):
     assert verdicts(by_another, "channel.delivery", 6, horizon=50) == "unknown, unknown"
 
 
+@pytest.mark.slow
 def test_ids_that_do_not_grow_are_compared_in_a_pass_of_their_own():
     pair = both(
         written([line for number in range(40, 0, -1) for line in message(number)]),
@@ -129,11 +131,13 @@ def test_a_lost_message_is_a_violation_only_on_a_reliable_quiescent_channel(monk
     assert verdicts(written([*lost, message(1)[1]]), "channel.delivery", 6) == "holds, unknown"
 
 
+@pytest.mark.slow
 def test_a_receive_that_is_listed_long_before_its_send_is_not_a_loss():
     lines = [RELIABLE, *message(0), message(1)[1], *chatter(10), message(1)[0]]
     assert verdicts(written(lines, complete=True), "channel.delivery", 6) == "holds, unknown"
 
 
+@pytest.mark.slow
 def test_a_message_is_overtaken_by_one_that_arrived_long_ago():
     first, late = message(1)
     second = message(2)
@@ -145,6 +149,7 @@ def test_a_message_is_overtaken_by_one_that_arrived_long_ago():
     assert verdicts(resent, "channel.fifo", 6) == "holds, unknown"
 
 
+@pytest.mark.slow
 def test_a_vector_clock_shows_that_a_send_may_be_unrecorded():
     lines = [
         f"{message(1)[0]} vclock=[5,0]",
@@ -177,6 +182,7 @@ def test_a_wrong_clock_on_a_late_receive_is_violated_or_unknown(check, monkeypat
     assert verdicts(written(lines, complete=True), check, 7) == "violated, unknown"
 
 
+@pytest.mark.slow
 def test_a_late_copy_of_a_message_that_was_sent_again_is_no_false_alarm():
     lines = stamped([*message(1), *["a internal"] * 9, *chatter(10), message(1)[0]])
     late = f"{message(1)[1]} lamport=3 vclock=[1,2,0,0]"
@@ -336,6 +342,7 @@ def test_finished_snapshots_are_forgotten():
     assert result.cuts[0].largest < 50
 
 
+@pytest.mark.slow
 def test_a_red_message_at_the_end_of_a_window_does_not_change_the_verdict():
     lines = [
         *INIT,

@@ -16,6 +16,8 @@ from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files
 from tracekit.results import Verdict
 
+pytestmark = pytest.mark.slow
+
 LINE = "2026/03/02 14:00:{:02}.000 Node {} became leader in term {}\n"
 ELECTIONS = [LINE.format(term, term % 3, term) for term in range(1, 50)]
 DAMAGED = [*ELECTIONS[:5], "2026/03/02 14:00:05.500 No\n", *ELECTIONS[5:]]

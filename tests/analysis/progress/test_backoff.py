@@ -35,6 +35,7 @@ def analyze(tmp_path):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("start", "seconds"),
     [
@@ -51,6 +52,7 @@ def test_a_long_wait_with_few_attempts_is_suspected(analyze, start, seconds):
     assert "too few attempts" in result.stall.advice
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("start", "seconds", "ending"),
     [

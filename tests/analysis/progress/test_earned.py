@@ -131,6 +131,7 @@ RUNS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RUNS)
 def test_a_pass_is_earned(analyze, name):
     templates, lines, code, words = RUNS[name]
@@ -139,6 +140,7 @@ def test_a_pass_is_earned(analyze, name):
     assert not words or words in " ".join(quoted(result))
 
 
+@pytest.mark.slow
 def test_calls_without_a_model_pass_only_if_progress_alone_is_asked_for(analyze):
     assert analyze(CALLS, SERVED).exit_code == 0
     assert analyze(CALLS, SERVED, checks=()).exit_code == 3
@@ -147,11 +149,13 @@ def test_calls_without_a_model_pass_only_if_progress_alone_is_asked_for(analyze)
     assert analyze(with_read, [*SERVED, "c1 reads r99"]).exit_code == 3
 
 
+@pytest.mark.slow
 def test_the_running_server_that_a_majority_needs_is_quoted(analyze):
     loop = ["n1 ERROR cannot reach n3", "n1 failed to call n3", "n2 keeps its image"]
     assert "n2 keeps its image" in quoted(analyze(RAFT, NO_COMMIT + loop * 30))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("line", "is_told"), [("n3 keeps its image", True), ("n3 ticks", False)])
 def test_the_loop_of_a_replica_that_stays_behind_is_quoted(analyze, line, is_told):
     rounds = [one for index in range(4, 30) for one in (*agree(index, ("n1", "n2")), line)]

@@ -135,6 +135,7 @@ def simulate(seed):
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 24))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("last", ["kill_follower", "kill_majority", "shut_down"])
 def test_the_outages_are_those_that_happened(tmp_path, seed, last):
@@ -149,6 +150,7 @@ def test_the_outages_are_those_that_happened(tmp_path, seed, last):
     assert [outage.least_ns / 1e9 for outage in result.outages] == truth
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_excerpt_that_ends_in_an_outage_passes(tmp_path, seed):
     cluster = simulate(seed)
@@ -187,6 +189,7 @@ def test_of_many_outages_the_longest_is_told(tmp_path):
     assert "and 3 other outages" in output
 
 
+@pytest.mark.slow
 def test_a_cluster_that_was_killed_as_a_whole_may_have_been_down_all_along(tmp_path):
     cluster = Cluster()
     cluster.now += 60
@@ -197,6 +200,7 @@ def test_a_cluster_that_was_killed_as_a_whole_may_have_been_down_all_along(tmp_p
     assert "last sign of service" in outage.notes[0].text
 
 
+@pytest.mark.slow
 def test_a_leader_that_cannot_serve_dates_the_outage(tmp_path):
     cluster = Cluster()
     for _ in range(5):
@@ -209,6 +213,7 @@ def test_a_leader_that_cannot_serve_dates_the_outage(tmp_path):
     assert result["timing.leaders"].facts["totals"]["without leader, ns"] == outage.least_ns
 
 
+@pytest.mark.slow
 def test_an_earlier_restart_does_not_hide_an_outage(tmp_path):
     steps = ["is open", "boots", "turns clients away", "is open"]
     lines = [(40 * k, f"{name} {words}") for k, words in enumerate(steps) for name in SERVERS]
@@ -216,6 +221,7 @@ def test_an_earlier_restart_does_not_hide_an_outage(tmp_path):
     assert outage.least_ns == 40 * 10**9
 
 
+@pytest.mark.slow
 def test_one_follower_that_waits_gives_only_an_upper_bound(tmp_path):
     cluster = Cluster()
     cluster.say("turns clients away", "n2")
@@ -240,6 +246,7 @@ def test_a_converted_run_keeps_its_outages(tmp_path):
     assert [outage.from_ns for outage in converted.outages] == starts
 
 
+@pytest.mark.slow
 def test_the_logs_of_the_dead_do_not_pass_beside_a_survivor_without_events(tmp_path):
     for log in (ROOT / "tests/cases/mongodb-last-lines").iterdir():
         lines = gzip.decompress(log.read_bytes()).splitlines(keepends=True)
@@ -248,6 +255,7 @@ def test_the_logs_of_the_dead_do_not_pass_beside_a_survivor_without_events(tmp_p
     assert tracekit.analyze(tmp_path, checks="progress")["progress"].verdict == "unknown"
 
 
+@pytest.mark.slow
 def test_an_unnoticed_change_of_leader_has_no_lower_bound(tmp_path):
     cluster = Cluster()
     cluster.restart_follower(5)
@@ -260,6 +268,7 @@ def test_an_unnoticed_change_of_leader_has_no_lower_bound(tmp_path):
 AWAY = "turns clients away; "
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("stamp", [STAMPS[1], pytest.param(" ", marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
     ("story", "verdict"),
@@ -287,6 +296,7 @@ def test_marks_alone_decide_about_a_server(tmp_path, story, verdict, stamp):
     assert result.verdict == verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "began", "verdict"),
     [

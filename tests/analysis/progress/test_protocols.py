@@ -118,6 +118,7 @@ def analyze(tmp_path):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", STUCK)
 def test_overdue_work_is_stuck(analyze, name: str) -> None:
     templates, steps, words, waits_for = STUCK[name]
@@ -134,11 +135,13 @@ def test_only_a_deadlock_is_stuck_at_once(analyze, name: str) -> None:
     assert bool(stall and stall.is_stuck) == (name == "cycle")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", HARMLESS)
 def test_work_that_is_not_owed_is_not_stuck(analyze, name: str) -> None:
     assert analyze(*HARMLESS[name]).stall is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "sign", ["p wants b;", "p wants b; p is denied b;", "p gets a;", "p probes b;"]
 )
@@ -153,6 +156,7 @@ def test_the_check_names_the_line_that_would_close_the_work(analyze) -> None:
     assert "=> pbft.execute" in result["progress"].tried[0]
 
 
+@pytest.mark.slow
 def test_one_voter_that_misses_the_decision_is_only_suspected(analyze) -> None:
     steps = TRANSACTIONS + UNDECIDED + "c commits t9; p commits t9;"
     stall = analyze(COMMIT, steps, checks="progress").stall

@@ -16,6 +16,7 @@ def write_zookeeper_log(folder, server, messages):
     (folder / f"zk{server}.log").write_text("".join(lines))
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("leader", "follower"), [(1, 2), (2, 1)])
 @pytest.mark.parametrize(("ending", "code"), [([LOOKS], 3), ([LOOKS, FOLLOWS], 0)])
 def test_a_server_that_still_looks_blocks_a_pass(tmp_path, leader, follower, ending, code):
@@ -25,6 +26,7 @@ def test_a_server_that_still_looks_blocks_a_pass(tmp_path, leader, follower, end
     assert tracekit.analyze(tmp_path).exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("term", "code"), [(2, 0), (3, 3)])
 def test_a_leader_ends_only_the_candidacies_up_to_its_term(tmp_path, term, code):
     (tmp_path / "n1.log").write_text(f"stands in term 1\nleads term 1\nstands in term {term}\n")

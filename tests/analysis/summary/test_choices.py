@@ -68,6 +68,7 @@ def test_a_line_without_a_time_gets_that_of_its_wrapper():
     assert "3 × 09:00:00 to 09:00:02 dial failed" in shown(lines)
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     "ending",
     [
@@ -84,6 +85,7 @@ def test_a_failed_test_is_quoted_with_its_reason(ending):
     assert len(quoted) == 2
 
 
+@pytest.mark.slow
 def test_only_a_final_pass_leaves_the_summary_out():
     assert not summarize([*ERRORS, "PASS", *WORK, "ok  \tkv\t2.1s"])
     assert not summarize(ERRORS, ["PASS"])
@@ -132,6 +134,7 @@ def test_a_panic_gets_two_frames_of_its_own_goroutine():
     assert texts(summary, Part.PANIC) == ["panic: boom", "/kv/log.go:1"]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("message", ["KeyError: 4", "queue.Empty", "db.errors.Gone: for good"])
 def test_a_traceback_is_quoted_by_its_last_line(message):
     stack = ["Traceback (most recent call last):", '  File "kv.py", line 3, in run', "    f()"]

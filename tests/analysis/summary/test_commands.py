@@ -29,6 +29,7 @@ def write_store(last_line):
     Path("run/node-logs/n0.log").write_text("\n".join([*stamp([ERROR] * 50), last_line]))
 
 
+@pytest.mark.slow
 def test_unknown_logs_get_one_summary_and_keep_their_codes():
     code, text = command("analyze", *write_unknown())
     assert code == 2
@@ -46,6 +47,7 @@ def test_the_other_files_in_a_folder_of_logs_are_not_quoted():
     assert "password" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ending", "is_shown"),
     [
@@ -66,6 +68,7 @@ def test_a_judged_run_gets_only_a_lasting_loop_of_errors(ending, is_shown):
     assert "LAST LINES" not in str(result)
 
 
+@pytest.mark.slow
 def test_the_json_has_a_loop_as_a_stall():
     result = tracekit.analyze(write(stamp([*START, *[ERROR] * 60])), lines=LINES)
     stall = result.to_json()["stall"]
@@ -91,6 +94,7 @@ def write_page(*options):
     return Path("run.html").read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_the_page_has_other_lines_only_if_asked():
     page = write_page()
     assert "the &lt;b&gt;scale&lt;/b&gt; is broken" in page
@@ -98,12 +102,14 @@ def test_the_page_has_other_lines_only_if_asked():
     assert "parcel" not in write_page("--report-lines", "none")
 
 
+@pytest.mark.slow
 def test_the_page_merges_all_lines_by_time():
     page = write_page("--report-lines", "all")
     assert re.findall(r"</b> 2031-05-06 09:00:(\d\d)", page) == [f"{k:02}" for k in range(22)]
     assert "<b>scale" not in page
 
 
+@pytest.mark.slow
 def test_a_page_that_is_full_keeps_the_end_of_each_log():
     write(stamp(WORK * 2000), stamp(WORK))
     options = ["--report", "run.html", "--report-lines", "all", "--report-size", "0.1"]
@@ -113,6 +119,7 @@ def test_a_page_that_is_full_keeps_the_end_of_each_log():
     assert all(text in page for text in ("<b>n1.log:4000<", "<b>n2.log:1<", "These are the last"))
 
 
+@pytest.mark.slow
 def test_sql_reads_the_lines_of_unknown_logs():
     query = "select file, line, time::time as clock from lines where level = 'error'"
     code, text = command("sql", *write_unknown(), query, "--format", "json")
@@ -121,6 +128,7 @@ def test_sql_reads_the_lines_of_unknown_logs():
     assert command("sql", "missing.log", "from lines")[0] == 2
 
 
+@pytest.mark.slow
 def test_sql_links_lines_to_events_records_and_heads():
     paths = write([*START, '{"level":"warn","peer":2}', "\tat a.B.c(B.java:3)", '{"cut": }', "  "])
     query = "select concat_ws(' ', head, event, level, record->>'peer') as cells from lines"
@@ -133,6 +141,7 @@ def test_sql_has_the_logs_of_a_store():
     assert len(tracekit.sql("run", "from lines where file = 'n0.log'")) == 51
 
 
+@pytest.mark.slow
 def test_a_known_log_without_events_gets_its_own_error_and_the_summary():
     record = {"t": {"$date": "2031-05-06T09:00:00.000+00:00"}, "s": "I", "c": "REPL", "id": 1}
     write([json.dumps(record | {"ctx": "main", "msg": "still waiting"}, separators=(",", ":"))] * 9)

@@ -45,7 +45,7 @@ def time_of(line):
     return int(np.datetime64(line[:19], "ns").astype(np.int64))
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(20))
 def test_each_count_time_and_place_is_what_a_search_of_the_files_finds(seed):
     logs = draw_logs(seed)
@@ -67,7 +67,7 @@ def test_each_count_time_and_place_is_what_a_search_of_the_files_finds(seed):
     assert {log for one in summary.parts[Part.LAST] for log in (one.log, *one.others)} == set(files)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_the_size_of_the_pieces_does_not_matter(seed, monkeypatch):
     logs = draw_logs(seed)
@@ -76,6 +76,7 @@ def test_the_size_of_the_pieces_does_not_matter(seed, monkeypatch):
     assert summarize(*logs) == whole
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "store",
     [
@@ -95,7 +96,7 @@ def test_the_way_a_log_is_stored_does_not_matter(store):
     assert summarize_files([path]) == plain
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("seed", range(150))
 def test_any_lines_give_printable_text_that_fits(seed):
     draw = random.Random(seed)
@@ -105,6 +106,7 @@ def test_any_lines_give_printable_text_that_fits(seed):
     assert all(row.isprintable() and len(row) <= 100 for row in rows)
 
 
+@pytest.mark.slow
 def test_an_early_error_outlasts_more_shapes_than_are_kept(monkeypatch):
     monkeypatch.setattr(pieces, "PIECE", 8000)
     monkeypatch.setattr(tally, "MAX_GROUPS", 5)

@@ -16,6 +16,7 @@ LINES = ["{process} leads {term} => leader", "{process} runs {index} {command} =
 CHECKS = ["smr.slot-agreement", "smr.prefix", "raft.election-safety"]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.usefixtures("in_own_folder")
 @pytest.mark.parametrize(
     ("field", "undecided"),

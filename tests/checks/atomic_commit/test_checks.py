@@ -307,6 +307,7 @@ def without(rows: list[Row], *fields: str) -> list[Row]:
     return [{k: v for k, v in row.items() if k not in fields} for row in rows]
 
 
+@pytest.mark.sweep(quick=9)
 @pytest.mark.parametrize(
     ("name", "rows", "words"),
     [
@@ -338,6 +339,7 @@ def test_missing_information_leaves_the_verdict_unknown_with_a_reason(
     assert any(words in reason for reason in result.reasons), result.reasons
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("name", "rows"),
     [

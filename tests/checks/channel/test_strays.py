@@ -16,6 +16,7 @@ from tracekit.report.measurements import notable
 LINES = ["queued {message} => send", "took {message} => receive"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("sent", "first", "second", "remarks"), [
     ("123456", "123", "456", []),
     ("1123456", "123", "456", []),
@@ -43,6 +44,7 @@ def take(number: int, parent: int, **more: Any) -> dict[str, Any]:
     return span(number, "consumer", 10 * number, 10 * number + 1, parent, **fields)
 
 
+@pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize(("spans", "remark"), [
     ([send(3)], "1 message was never received: o3 from a:2"),
     ([take(3, 0, links=[1])], "1 message was received more than once: o1 at b:0 and b:2"),

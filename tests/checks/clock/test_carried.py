@@ -168,6 +168,7 @@ def test_carried_vectors_follow_the_processes_when_files_are_joined(tmp_path):
         assert tracekit.analyze(paths)["clock.vector"].verdict is expected
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("suffix", ["parquet", "csv", "jsonl"])
 @pytest.mark.parametrize("clock", CLOCKS)
 def test_carried_timestamps_are_stored(clock, suffix, tmp_path):

@@ -61,7 +61,7 @@ class TestAgainstDefinition:
         breaks = clocks.lamport_condition_breaks([row["lamport"] for row in rows], before)
         assert (found.verdict is Verdict.VIOLATED) == bool(breaks)
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @examples(120)
     @given(executions(), st.data())
     def test_the_vector_check_accepts_true_clocks_and_notices_a_wrong_entry(

@@ -94,6 +94,7 @@ def test_correct_clocks_raise_no_alarm_under_each_convention(
 any_recorder = st.sampled_from(RECORDERS)
 
 
+@pytest.mark.slow
 @examples(100)
 @given(runs(), any_recorder, st.data())
 def test_a_missing_increment_and_all_that_follows_are_one_error(
@@ -108,6 +109,7 @@ def test_a_missing_increment_and_all_that_follows_are_one_error(
         assert found.violations[0].facts["consequences"] == 0
 
 
+@pytest.mark.slow
 @examples(100)
 @given(runs(), any_recorder, st.integers(2, 9), st.data())
 def test_a_jump_of_the_own_component_is_reported_with_the_expected_value(
@@ -169,6 +171,7 @@ def test_knowledge_from_the_future_at_any_event(
         assert run(wrong, "clock.vector").violations_total <= 1
 
 
+@pytest.mark.slow
 @examples(100)
 @given(runs(), any_recorder, st.data())
 def test_a_restart_that_resets_the_clock(
@@ -185,6 +188,7 @@ def test_a_restart_that_resets_the_clock(
         only(wrong, check, "restart-reset-clock", row)
 
 
+@pytest.mark.slow
 @examples(100)
 @given(runs(), any_recorder, st.data())
 def test_a_clock_that_goes_back_once_is_one_error(
@@ -218,6 +222,7 @@ def test_two_rows_of_one_event_are_reported_as_a_duplicate(
         only(twice, check, "duplicate-event", row + 1)
 
 
+@pytest.mark.slow
 @examples(100)
 @given(runs(), any_recorder, st.data())
 def test_a_missing_event_is_an_error_only_in_a_complete_recording(
@@ -238,7 +243,7 @@ def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(engine, "COMPILE_FROM", 1 << 60 if request.param == "interpreted" else 0)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.usefixtures("mode")
 @examples(120, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(runs(), any_recorder, st.data())

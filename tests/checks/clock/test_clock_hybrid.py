@@ -163,7 +163,7 @@ class TestAgainstTheDefinition:
         elif result.verdict is Verdict.HOLDS:
             assert not equal or "do not tick" in result.method
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @examples(120)
     @given(runs(), st.data())
     def test_any_wrong_timestamp_is_found(
@@ -310,6 +310,7 @@ def test_a_clock_that_resets_is_reported(
     only(rows, found, readings, "restart-reset-clock" if crashed else "clock-went-back", row)
 
 
+@pytest.mark.slow
 @examples(80)
 @given(runs(), st.integers(1, 10**12), st.data())
 def test_a_physical_part_that_no_clock_has_shown_prevents_a_pass(
@@ -324,6 +325,7 @@ def test_a_physical_part_that_no_clock_has_shown_prevents_a_pass(
     only(rows, found, readings, "ahead-of-every-clock", row)
 
 
+@pytest.mark.slow
 @examples(80)
 @given(runs(), st.data())
 def test_a_skipped_reading_of_the_physical_clock_is_reported(

@@ -44,6 +44,7 @@ def test_no_false_alarm_with_parts_of_a_run_left_out(
     assert not violated(blank(trace, process, field), "clock"), (process, field)
 
 
+@pytest.mark.slow
 @examples(300)
 @given(
     executions(40),

@@ -97,6 +97,7 @@ def multicast(*further):
     return stamped(*BUSY, "a send news message=20 peer=b", *further, *work())
 
 
+@pytest.mark.sweep(quick=8)
 @pytest.mark.parametrize("check", [*BOTH, "clock.hybrid"])
 @pytest.mark.parametrize(("second", "expected"), MULTICASTS.values(), ids=MULTICASTS)
 def test_only_the_sends_of_a_multicast_may_share_a_tick(check, second, expected):
@@ -221,6 +222,7 @@ NO_NEW_RUN = {
 }
 
 
+@pytest.mark.sweep(quick=7)
 @pytest.mark.parametrize("check", BOTH)
 @pytest.mark.parametrize("lines", NO_NEW_RUN.values(), ids=NO_NEW_RUN)
 def test_a_new_run_excuses_nothing_else(check, lines):

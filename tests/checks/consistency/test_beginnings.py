@@ -180,6 +180,7 @@ def test_the_value_of_a_failed_write_is_not_an_initial_value() -> None:
     )
 
 
+@pytest.mark.slow
 def test_session_checks_use_the_initial_value_too() -> None:
     names = ("consistency.causal", "session.monotonic-reads")
     lagging = trace_of_program(program("w(x1) w(x2) | r(x1) r(x7)"), Run())

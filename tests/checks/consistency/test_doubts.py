@@ -72,7 +72,7 @@ def test_one_damaged_line_neither_hides_a_stale_read_nor_makes_one(
             assert judged(tmp_path, damaged).verdict in wanted, (last_read, lost)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("values", "last_read", "verdict"),
     [(99, 6, "violated"), (99, 77, "unknown"), (3, 1, "unknown")],
@@ -155,7 +155,7 @@ def through_a_server(rng: random.Random, stale: bool, pause: int) -> list[Row]:
     return [*rows, CLOSED]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_messages_bound_clocks_that_differ(tmp_path: Path, seed: int) -> None:
     rng = random.Random(seed)

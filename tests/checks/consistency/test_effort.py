@@ -85,7 +85,7 @@ def test_outside_an_analysis_only_the_limit_of_a_search_applies():
         assert budget.seconds == 5.0
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("sample", SAMPLES, ids=lambda path: path.stem)
 def test_a_sample_loses_nothing_and_needs_no_allowance_for_its_verdicts(sample, request):
     trace = read_trace(sample)
@@ -95,6 +95,7 @@ def test_a_sample_loses_nothing_and_needs_no_allowance_for_its_verdicts(sample, 
     assert answers(analyze(trace)) == answers(usual)
 
 
+@pytest.mark.slow
 def test_without_an_allowance_only_the_first_witness_is_minimized(tmp_path, no_allowance):
     trace = written(appended_texts(200, clients=3, keys=4, stale_share=0.2), tmp_path)
     hurried = analyze(trace)
@@ -111,6 +112,7 @@ def test_without_an_allowance_only_the_first_witness_is_minimized(tmp_path, no_a
     assert not skipped(thorough)
 
 
+@pytest.mark.slow
 def test_a_hard_search_for_skew_is_given_up_and_named(tmp_path):
     everyday.set_that_loses_members(tmp_path / "set.jsonl", 200, is_timed=True)
     with counting_budgets() as budgets:

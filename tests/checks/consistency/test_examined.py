@@ -22,6 +22,7 @@ MINUTE = 60 * 10**9
 WRITE_THEN_READ = [("a", "put", "x", 1, 0, 1), ("b", "get", "x", 1, 2, 3)]
 
 
+@pytest.mark.sweep(quick=7)
 @pytest.mark.parametrize("expect", ["linearizable", "causal", "read-your-writes", "serializable"])
 @pytest.mark.parametrize(
     ("outcomes", "says"),

@@ -15,7 +15,7 @@ from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("store", ["abd", "causal-kv", "eventual-kv", "primary-backup", "raft"])
 def test_no_false_alarm_with_clients_and_deliveries_left_out(store: str) -> None:
     whole = correct_run(store, 50, 3, operations=30)

@@ -137,7 +137,7 @@ def test_a_correct_store_passes_and_a_lagging_replica_loses_nothing(model: str) 
     assert judge(build(model, run_store(model, 2, lags=True))).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", UPDATES)
 def test_a_damaged_recording_gives_no_false_alarm(model: str) -> None:
     rng = np.random.default_rng(3)

@@ -38,6 +38,7 @@ def lacks(read: Call, write: Call, calls: list[Call], model: str) -> bool:
     return read.value is None or (model == "causal" and read.value in own_earlier_values)
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("model", ["causal", "eventual"])
 @pytest.mark.parametrize("bounds", [{}, {"settle_ns": 10**6}])
 @pytest.mark.parametrize("seed", range(8))

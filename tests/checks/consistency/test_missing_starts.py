@@ -64,6 +64,7 @@ def draw_log(rng):
     return lines, calls
 
 
+@pytest.mark.slow
 def test_the_verdict_covers_all_possible_starts(search):
     rng = random.Random(1)
     for _ in search.trials(200):
@@ -73,6 +74,7 @@ def test_the_verdict_covers_all_possible_starts(search):
         assert judge(";".join(lines), timed=rng.random() < 0.5) == expected, lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("check", ["consistency.linearizable", "isolation.strict-serializable"])
 def test_a_read_begins_after_the_previous_response_of_its_client(check):
     assert judge(f"{TWO_WRITES};b fetched 1", check=check) == 3
@@ -89,6 +91,7 @@ def test_a_client_with_request_ids_is_not_accused():
     assert judge("a writing 1 #1;a acked #1;a writing 2 #3;a acked #3;a fetched 1 #2", lines) == 3
 
 
+@pytest.mark.slow
 def test_own_order_counts_in_separate_files_without_times():
     Path("a.log").write_text(f"{TWO_WRITES};a fetched 1;".replace(";", "\n"))
     Path("b.log").write_text("b fetched 2\n")

@@ -35,7 +35,7 @@ def counts(*responses: Any, f: str = "incr", by: Any = None) -> list[Call]:
     return [(f, by, response) for response in responses]
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=6)
 @pytest.mark.parametrize(
     ("calls", "model", "verdict"),
     [

@@ -15,6 +15,8 @@ from tests.deletions import blank, correct_run, only, selections, shorter, viola
 from tests.strategies import examples
 from tracekit.trace.trace import Trace
 
+pytestmark = pytest.mark.slow
+
 DRAWN = st.integers(0, 2**32)
 
 
@@ -32,7 +34,6 @@ def cut(trace: Trace, draw: Random, indexed: bool) -> list[Trace]:
     ]
 
 
-@pytest.mark.slow
 @examples(12)
 @given(st.integers(0, 9), DRAWN, st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
@@ -54,7 +55,6 @@ def test_no_false_alarm_with_beginnings_ends_and_fields_left_out(seed: int, draw
     assert not violated(blank(whole, process, field), "dht"), (field, process)
 
 
-@pytest.mark.slow
 @examples(60)
 @given(DRAWN, DRAWN, st.booleans())
 @example(15284, 7092, True)  # a host left, and came back after the end of its log
@@ -70,7 +70,6 @@ def test_no_false_alarm_with_parts_of_small_runs_left_out(
         assert not violated(part, "dht")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [23, 78, 151])
 def test_a_log_may_end_at_any_event(seed: int) -> None:
     whole = trace(run(seed, mistakes=False))
@@ -80,7 +79,6 @@ def test_a_log_may_end_at_any_event(seed: int) -> None:
         assert not violated(only(whole, rows[kept], indexed=True), "dht"), end
 
 
-@pytest.mark.slow
 def test_a_host_whose_log_begins_late_may_hold_copies_from_before() -> None:
     whole = correct_run("dht", 51, 6, operations=30)
     mine = np.flatnonzero(whole.process == whole.process_code("n1"))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -34,6 +35,7 @@ DEFINITIONS = {
 }
 
 
+@pytest.mark.slow
 @examples(80)
 @given(st.integers(0, 2**32))
 def test_checks_agree_with_the_oracle_where_hosts_go_wrong(seed: int) -> None:

@@ -74,7 +74,7 @@ def lists_of_steps(random: Random) -> list[str]:
     return list(dict.fromkeys(texts))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [0, 10**9])
 def test_steps_in_bulk_equal_those_parsed_one_by_one(
     work: int, monkeypatch: pytest.MonkeyPatch
@@ -101,7 +101,7 @@ def test_the_patterns_for_canonical_lists_agree_with_the_parser(
     assert [*map(column.at, range(len(texts)))] == [*map(canonical._rewrite, texts)]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [0, 10**9])
 @pytest.mark.parametrize(
     ("template", "pattern"), [("r({},{}, {},{})", plume.STEP), ("w {}\t{}", f"{awdit.STEP}|-+|=+")]

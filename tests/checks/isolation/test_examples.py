@@ -89,6 +89,7 @@ def test_a_weak_level_that_fails_below_a_strong_one_says_why() -> None:
     )
 
 
+@pytest.mark.slow
 def test_the_required_level_follows_claims_and_timestamps() -> None:
     def required(trace: Trace) -> list[str]:
         return [found.check for found in analyze(trace).required]

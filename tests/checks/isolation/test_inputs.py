@@ -122,6 +122,7 @@ def test_a_write_may_be_recorded_at_either_end(events: str, verdict: Verdict) ->
     )
 
 
+@pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize(("txns", "verdict"), [
     ([json.dumps([["w", 1, 1], ["w", "y", 1]]), json.dumps([["r", 1, 1], ["r", "y", None]])], Verdict.VIOLATED),
     ([[["w", "x", "a"]], [["r", "x", "a"]]], Verdict.HOLDS),

@@ -12,6 +12,8 @@ import pytest
 from tests.checks.contract import assert_well_formed
 from tests.checks.lock.events import NAMES, check
 
+pytestmark = pytest.mark.slow
+
 EVENTS = (
     "grant",
     "keep",
@@ -54,7 +56,6 @@ def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.6}
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(4))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
@@ -72,7 +73,6 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
             )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_renaming_does_not_change_the_verdict(seed: int) -> None:
     draw = random.Random(seed)

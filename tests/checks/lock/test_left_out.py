@@ -13,8 +13,9 @@ from hypothesis import strategies as st
 from tests.deletions import blank, correct_run, selections, violated, without
 from tests.strategies import examples
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @examples(15)
 @given(st.integers(0, 15), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
@@ -23,7 +24,6 @@ def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, drawn: int, ind
         assert not violated(without(trace, left_out, indexed), "lock"), left_out
 
 
-@pytest.mark.slow
 @examples(10)
 @given(st.integers(0, 15), st.integers(0, 2**32))
 def test_no_false_alarm_with_a_field_left_out_by_one_process(seed: int, drawn: int) -> None:

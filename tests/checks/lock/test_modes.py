@@ -25,6 +25,7 @@ def served(steps: str) -> list[Row]:
     ]
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.sampled_from("ssx")), min_size=1, max_size=9))
 @examples(25)
 def test_the_check_agrees_with_the_definition(turns: list[tuple[str, str]]) -> None:
@@ -80,7 +81,7 @@ def test_an_operation_has_the_mode_of_its_request(mode: str, expected: str) -> N
     assert str(check(in_order(rows), "mutual-exclusion").verdict) == expected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [

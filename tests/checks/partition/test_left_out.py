@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -14,6 +15,7 @@ from tests.strategies import examples
 SEEDS = st.integers(0, 2**32)
 
 
+@pytest.mark.slow
 @examples(60)
 @given(SEEDS, st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, indexed: bool) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -12,6 +13,7 @@ from tests.strategies import examples
 RULES = ("one-record", "durability", "order", "ownership")
 
 
+@pytest.mark.slow
 @examples(100)
 @given(st.integers(0, 2**32), st.booleans())
 def test_checks_agree_with_the_oracle_where_processes_go_wrong(seed: int, indexed: bool) -> None:

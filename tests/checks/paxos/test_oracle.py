@@ -79,6 +79,7 @@ def acceptors_of(processes: int) -> list[str]:
     return [f"n{i}" for i in range(processes)]
 
 
+@pytest.mark.slow
 @examples(80)
 @given(STEPS, PROCESSES, st.booleans())
 # two proposers of one ballot
@@ -89,6 +90,7 @@ def test_checks_agree_with_the_oracle_where_rules_are_broken(
     compare(play(steps, processes, together, mistakes=True), acceptors_of(processes))
 
 
+@pytest.mark.slow
 @examples(60)
 @given(STEPS, PROCESSES, st.booleans())
 def test_checks_agree_with_the_oracle_where_only_messages_are_recorded(
@@ -97,6 +99,7 @@ def test_checks_agree_with_the_oracle_where_only_messages_are_recorded(
     compare(as_messages(play(steps, processes, together, mistakes=True)), acceptors_of(processes))
 
 
+@pytest.mark.slow
 @examples(60)
 @given(STEPS, PROCESSES, st.booleans())
 def test_no_alarm_where_no_rule_is_broken(
@@ -171,6 +174,7 @@ def nonsense(draw: st.DrawFn) -> list[Row]:
     return rows
 
 
+@pytest.mark.slow
 @examples(80)
 @given(nonsense())
 def test_checks_agree_with_the_oracle_on_arbitrary_events(rows: list[Row]) -> None:
@@ -221,6 +225,7 @@ def test_two_values_accepted_under_one_ballot_allow_neither_in_the_next(values: 
     assert "a had accepted y (ballot 0)" in found.summary
 
 
+@pytest.mark.slow
 @examples(40)
 @given(STEPS, PROCESSES, st.booleans())
 @example(
@@ -242,6 +247,7 @@ def test_a_witness_is_in_causal_order(steps: list[Step], processes: int, togethe
                 )
 
 
+@pytest.mark.slow
 @examples(30)
 @given(STEPS, PROCESSES, st.booleans(), st.randoms(use_true_random=False))
 def test_names_and_the_order_of_rows_do_not_matter(
@@ -271,6 +277,7 @@ def test_names_and_the_order_of_rows_do_not_matter(
         assert first[name].examined == second[name].examined
 
 
+@pytest.mark.slow
 @examples(30)
 @given(STEPS, PROCESSES, st.booleans())
 def test_numbers_mean_the_same_as_strings(
@@ -289,6 +296,7 @@ def test_numbers_mean_the_same_as_strings(
     }
 
 
+@pytest.mark.slow
 def test_compiled_kernels_agree_with_python() -> None:
     draw = random.Random(1)
     steps = [tuple(draw.randrange(n) for n in (12, 5, 8, 6)) for _ in range(200)]

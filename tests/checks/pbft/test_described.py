@@ -35,7 +35,7 @@ def verdicts(log, *lines):
     return verdict(log, *lines), verdict(log, *lines, options="--complete")
 
 
-@pytest.mark.sweep(quick=4, slow=12)
+@pytest.mark.sweep(slow=16)
 @pytest.mark.parametrize(
     ("rest", "line", "expected"),
     [
@@ -58,6 +58,7 @@ def test_executions_alone(rest, line, expected):
     assert verdicts(log, line, *RESUMES) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("commits", "expected"),
     [
@@ -73,12 +74,14 @@ def test_a_quorum_needs_different_senders_and_one_request(commits, expected):
     assert verdicts(log, COMMIT, NO_DIGEST) == expected
 
 
+@pytest.mark.slow
 def test_two_quorums_for_different_requests_do_not_pass():
     first = "r0 hears r1 on 2 b / r0 hears r2 on 2 b / r0 runs 2 b"
     second = "r3 hears r1 on 2 c / r3 hears r2 on 2 c / r3 runs 2 c"
     assert verdict(f"{FIRST_REQUEST} / {first} / {second}", COMMIT, NO_DIGEST) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_the_advice_to_count_executions_starts_where_the_commits_do():
     log = f"{FIRST_REQUEST.replace(' 1 a', ' 0 a')} / r0 hears r1 on 1 b / r0 runs 1 b"
     assert "sequence={#}-1 " in analyze(log, COMMIT, "{process} runs => execute")[1]
@@ -86,11 +89,13 @@ def test_the_advice_to_count_executions_starts_where_the_commits_do():
     assert verdict(log, COMMIT, counted, options="--complete") == VIOLATED
 
 
+@pytest.mark.slow
 def test_defaults_earn_no_pass():
     lines = ("{process} hears {peer} => receive-commit", "{process} runs => execute")
     assert verdicts(FIRST_REQUEST, *lines) == (UNKNOWN, UNKNOWN)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target", ["run.parquet", "run.csv"])
 def test_full_names_and_converted_logs_get_the_same_verdicts(target):
     commit = COMMIT.replace("receive-commit", "pbft.commit kind=receive")
@@ -116,7 +121,7 @@ def count_disorders(logs):
     return disorders
 
 
-@pytest.mark.sweep(quick=3, slow=20)
+@pytest.mark.sweep(quick=1, slow=22)
 @pytest.mark.parametrize("seed", range(80))
 def test_the_order_of_executions_agrees_with_brute_force(seed):
     draw = Random(seed)
@@ -131,5 +136,6 @@ def test_the_order_of_executions_agrees_with_brute_force(seed):
     assert check.violations_total == count_disorders(logs)
 
 
+@pytest.mark.slow
 def test_a_complete_log_must_not_skip_the_first_request():
     assert verdicts("r0 runs 1 a / r0 runs 2 b / r1 runs 2 b", RUNS) == (HOLDS, VIOLATED)

@@ -6,6 +6,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tracekit.analysis.whole import analyze
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
@@ -89,6 +91,7 @@ def test_a_log_of_four_replicas(tmp_path: Path) -> None:
     assert found["validity"] is Verdict.UNKNOWN, "no client is recorded"
 
 
+@pytest.mark.slow
 def test_a_replica_that_executes_with_two_commits(tmp_path: Path) -> None:
     logs = [lines(replica, "5f2c", commits=2 if replica == 2 else 4) for replica in range(4)]
     found = verdicts(tmp_path, *logs)
@@ -118,6 +121,7 @@ def test_a_replica_that_was_away_fetches_what_it_missed(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_replicas_that_execute_different_requests(tmp_path: Path) -> None:
     found = verdicts(tmp_path, lines(1, "5f2c"), lines(2, "91aa"))
     violated = {name for name, verdict in found.items() if verdict is Verdict.VIOLATED}

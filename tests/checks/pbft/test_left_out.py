@@ -13,11 +13,12 @@ from tests.checks.pbft.runs import REPLICAS, simulated
 from tests.deletions import blank, selections, shorter, violated, without
 from tests.strategies import examples
 
+pytestmark = pytest.mark.slow
+
 RUNS = st.integers(0, 12)
 DRAWN = st.integers(0, 2**32)
 
 
-@pytest.mark.slow
 @examples(12)
 @given(RUNS, DRAWN, st.booleans(), st.sampled_from(["none", "drawn"]))
 def test_no_false_alarm_with_kinds_of_events_left_out(
@@ -28,7 +29,6 @@ def test_no_false_alarm_with_kinds_of_events_left_out(
         assert not violated(without(trace, left_out, indexed), "pbft"), left_out
 
 
-@pytest.mark.slow
 @examples(12)
 @given(RUNS, DRAWN, st.booleans())
 @example(1, 7366, False)  # the logs of a client and of the primary both lack a request

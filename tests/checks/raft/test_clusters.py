@@ -99,7 +99,7 @@ def result_of(results, name: str = SAFETY):
     return next(result for result in results.checks if result.check == name)
 
 
-@pytest.mark.sweep(quick=15)
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("name", CASES)
 def test_two_leaders_of_a_term_need_a_sign_of_two_clusters(name: str) -> None:
     text, expected = CASES[name]

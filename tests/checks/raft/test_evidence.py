@@ -167,6 +167,7 @@ MEMBERS = {
 CASES = ELECTIONS | LOGS | MEMBERS
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("case", CASES)
 def test_each_case_of_partial_evidence_gets_its_verdict(case: str) -> None:
     name, verdict, events = CASES[case]

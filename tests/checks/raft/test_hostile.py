@@ -11,6 +11,8 @@ from tests.checks.contract import assert_well_formed
 from tests.checks.raft.judging import results
 from tracekit.trace.builder import TraceBuilder
 
+pytestmark = pytest.mark.slow
+
 NAMES = ("init", "restart", "crash", "become_leader", "become_candidate", "request_vote", "request_vote_response",
          "append_entries", "commit", "apply", "unheard_of")  # fmt: skip
 KINDS = ("internal", "send", "receive", "restart", "crash", "fault", "invoke", "ok")
@@ -46,7 +48,6 @@ def event(draw: random.Random) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.3}
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(8))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:

@@ -27,6 +27,7 @@ def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, drawn: int, ind
         assert not violated(without(trace, left_out, indexed), "raft"), left_out
 
 
+@pytest.mark.slow
 @examples(12)
 @given(st.integers(0, 15), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_kinds_of_events_of_replicated_machines_left_out(

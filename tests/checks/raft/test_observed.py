@@ -82,7 +82,7 @@ class Observed(Machine):
         return tracekit.analyze(sorted(self.folder.glob("*.jsonl")))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("messages", [False, True])
 @pytest.mark.parametrize("compacts", [False, True])
@@ -110,6 +110,7 @@ def test_states_show_the_same_broken_rules_as_a_full_recording(tmp_path: Path, s
     assert broken == {violation.check for violation in in_full.violations}
 
 
+@pytest.mark.slow
 def test_the_servers_files_are_one_run(tmp_path: Path) -> None:
     Observed(tmp_path).play(0)
     logs = [read_trace(path) for path in tmp_path.glob("*.jsonl")]
@@ -156,7 +157,7 @@ STEPS: dict[str, tuple[str, dict[str, Any]]] = {
 }
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("steps", "rule", "verdict"),
     [

@@ -81,6 +81,7 @@ def assert_agreement(trace: Trace, *may_be_unknown: str) -> dict[str, CheckResul
     return found
 
 
+@pytest.mark.slow
 @examples(150)
 @given(STEPS, PROCESSES)
 def test_checks_agree_with_the_oracle_where_rules_are_broken(
@@ -89,6 +90,7 @@ def test_checks_agree_with_the_oracle_where_rules_are_broken(
     compare(play(steps, processes, mistakes=True, sparse=False))
 
 
+@pytest.mark.slow
 @examples(100)
 @given(STEPS, PROCESSES)
 def test_checks_agree_with_the_oracle_where_rows_record_only_what_changed(
@@ -109,6 +111,7 @@ def test_committed_entries_substitute_for_unrecorded_applications(
     compare(replace(trace, columns=rest))
 
 
+@pytest.mark.slow
 @examples(100)
 @given(STEPS, PROCESSES)
 def test_no_alarm_where_no_rule_is_broken(steps: list[Step], processes: int) -> None:
@@ -123,12 +126,14 @@ def long_run(seed: int) -> Trace:
     return play(steps, 3 + seed % 2, mistakes=True, sparse=False)
 
 
+@pytest.mark.slow
 def test_checks_agree_with_the_oracle_on_long_runs(search: Search) -> None:
     for trace in map(long_run, search.trials(150)):
         if not oracle.Run(trace).unclear:
             assert_agreement(trace, "raft.configuration-in-use")
 
 
+@pytest.mark.slow
 def test_a_witness_is_in_causal_order(search: Search) -> None:
     for seed in search.trials(80):
         check_order_of_witnesses(long_run(seed))
@@ -152,6 +157,7 @@ def check_order_of_witnesses(trace: Trace) -> None:
                 )
 
 
+@pytest.mark.slow
 @examples(40)
 @given(STEPS, PROCESSES)
 def test_compiled_kernels_agree_with_python(steps: list[Step], processes: int) -> None:

@@ -11,6 +11,8 @@ from tests.checks.raft.recordings import etcd, pysyncobj
 from tests.corpora import corpus
 from tracekit.results import Verdict
 
+pytestmark = pytest.mark.slow
+
 VIOLATED = {
     "ok": set(),
     "fig8": {"raft.commit-current-term"},
@@ -18,7 +20,6 @@ VIOLATED = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", VIOLATED)
 def test_etcd_library(name: str) -> None:
     found = results(etcd(corpus(f"raft/etcd-raft-{name}.jsonl.gz")))
@@ -30,7 +31,6 @@ def test_etcd_library(name: str) -> None:
     ] | silent
 
 
-@pytest.mark.slow
 def test_figure_8_shows_who_stored_the_entry() -> None:
     result = results(etcd(corpus("raft/etcd-raft-fig8.jsonl.gz")))["raft.commit-current-term"]
     first = result.violations[0]
@@ -44,7 +44,6 @@ def test_figure_8_shows_who_stored_the_entry() -> None:
     assert "1, 4 and 5 have it" in " ".join(event.text for event in first.events)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("version", "regressions"), [("0.3.10", 8), ("0.3.17", 0)])
 def test_pysyncobj(version: str, regressions: int) -> None:
     found = results(pysyncobj(corpus(f"pysyncobj/pysyncobj-{version}.jsonl")))

@@ -55,6 +55,7 @@ def run(lines: list[str], clock: str = "") -> Trace:
     return recording("\n".join(stamps))
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize(
     ("lines", "clock", "verdict"),
     [

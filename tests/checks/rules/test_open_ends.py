@@ -74,7 +74,7 @@ def in_some_style(whole: Trace, draw: Random) -> Trace:
     return replace(cut, numbered=draw.random() < 0.5)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", FAMILIES)
 @examples(30)
 @given(st.integers(0, 9), st.integers(0, 2**32))

@@ -156,7 +156,7 @@ def test_skipped_rows_may_explain_a_violation_of_order() -> None:
 EXTREMES = (-(2**63), -1, 0, 2**62, 2**63 - 1)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
@@ -257,6 +257,7 @@ def test_a_mix_of_named_and_unnamed_machines_gives_unknown() -> None:
     assert "and others, such as b:0, do not" in found.reasons[0]
 
 
+@pytest.mark.slow
 def test_two_machines_in_one_trace_have_the_violations_of_both(search: Search) -> None:
     """Two histories in one trace, as two machines of the same processes, have the violations of
     both.

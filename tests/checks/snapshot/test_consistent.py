@@ -77,6 +77,7 @@ def required(rows: list[Row], *asked: str, **run: Any) -> set[str]:
     return {check.check for check in result.required if check.check.startswith("snapshot.")}
 
 
+@pytest.mark.slow
 def test_it_is_required_only_where_no_other_check_applies_or_by_its_full_name() -> None:
     plain = results(1, 9, a=4, b=5, ab=0, ba=0)
     assert (
@@ -144,7 +145,7 @@ RING = {"a": 3, "b": 3, "c": 2, "ab": 0, "bc": 0, "ca": 0}
 DECLARED = [event(p, "internal", "init", outgoing=[q]) for p, q in ("ab", "bc", "ca")]
 
 
-@pytest.mark.sweep(quick=15)
+@pytest.mark.sweep(quick=9)
 @pytest.mark.parametrize(
     ("rows", "verdict", "words"),
     [

@@ -126,6 +126,7 @@ def results_of(rows: list[Row]) -> list[Row]:
     return [row for row in rows if row["kind"] == "internal"]
 
 
+@pytest.mark.slow
 @examples(100)
 @given(SEEDS, st.sampled_from([0.0, 0.1, 0.5]))
 def test_every_kind_of_evidence_shows_the_cuts_of_the_definition(seed: int, rate: float) -> None:
@@ -147,6 +148,7 @@ def test_every_kind_of_evidence_shows_the_cuts_of_the_definition(seed: int, rate
     assert blamed(of_states) == inconsistent or "may count markers" in of_states.reasons[0]
 
 
+@pytest.mark.slow
 @examples(100)
 @given(SEEDS, st.sampled_from([0.0, 0.1, 0.5]))
 def test_results_alone_show_the_sums_of_the_definition(seed: int, rate: float) -> None:
@@ -220,7 +222,7 @@ MUTANTS = [
 ]
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("protocol", "mutant"), MUTANTS)
 def test_mutants_are_caught_without_their_markers_and_colors(protocol: str, mutant: str) -> None:
     verdicts = {
@@ -249,6 +251,7 @@ def test_correct_runs_hold_with_and_without_their_markers_and_colors(
     assert results[NAME].examined["cuts"] == results[NAME].examined["totals"] > 0
 
 
+@pytest.mark.slow
 @examples(25)
 @given(st.sampled_from(["chandy-lamport", "lai-yang"]), st.integers(0, 15), SEEDS, st.booleans())
 def test_kinds_of_events_left_out_raise_no_alarm(

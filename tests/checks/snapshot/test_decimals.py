@@ -37,6 +37,7 @@ def audit(a, b, moving, total, options=""):
     )
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("amounts", "expected"),
     [
@@ -64,6 +65,7 @@ def test_amounts_add_up_exactly_and_rounding_is_not_accused(amounts, expected):
     assert ("rounding may explain" in output) == (expected == UNKNOWN)
 
 
+@pytest.mark.slow
 def test_a_wrong_sum_blames_none_of_its_parts():
     _, output = audit(100, 94.75, 5.05, 200, "--report run.html")
     assert "adds up to 199.80, but the system always holds 200 in total" in output
@@ -74,6 +76,7 @@ def test_a_wrong_sum_blames_none_of_its_parts():
     assert '<b class="blame">' not in page
 
 
+@pytest.mark.slow
 def test_a_total_alone_is_not_called_a_consistent_cut():
     _, output = audit(100, 95, 5, 200, "--report run.html")
     assert "HOLDS snapshot totals" in output
@@ -90,6 +93,7 @@ def events(*amounts):
     ]
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("suffix", ["parquet", "jsonl", "csv"])
 @pytest.mark.parametrize("amounts", [(100, 94.75, 5.25, 0), (100, 95, 5, 0), (100.0, 95.0, 5, 0)])
 def test_amounts_survive_conversion_and_whole_ones_stay_integers(suffix, amounts):
@@ -127,6 +131,7 @@ a,receive_marker,b,a,4,,103.75,1
 a,channel_state,b,a,,5.25,103.75,1"""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("table", "expected"),
     [
@@ -163,6 +168,7 @@ def test_integers_and_decimals_give_the_same_first_finding_whole_and_in_parts(sa
     assert outcome(in_parts(decimals, len(decimals) // 3)) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("amounts", "setting"), [("94,75 105,25 200", "."), ("1,100 900 2000", "")]
 )

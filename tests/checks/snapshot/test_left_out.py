@@ -19,6 +19,7 @@ from tracekit.trace.trace import Trace
 PROTOCOLS = st.sampled_from(["chandy-lamport", "lai-yang"])
 
 
+@pytest.mark.slow
 @examples(25)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(
@@ -70,7 +71,7 @@ def without_columns(trace: Trace, *names: str) -> Trace:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 1, 13])
 def test_omissions_found_by_random_search_cause_no_false_alarm(seed: int) -> None:
     """Nobody records the computation, and states of channels list its messages; markers without ids

@@ -90,6 +90,7 @@ def broken(result: CheckResult) -> set[oracle.Breach]:
     return found
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", ALGORITHMS)
 @examples(200)
 @given(seed=st.integers(0, 2**32))
@@ -121,6 +122,7 @@ def test_every_anomaly_occurs_and_is_described(name: str) -> None:
     assert all(code in checks()[name].page["Meaning"] for code in CODES[name])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ALGORITHMS)
 def test_certificates_are_linearizations_through_the_recorded_state(
     name: str, search: Search

@@ -42,7 +42,7 @@ def verdict(lines, complete=False):
     return str(pair.whole.verdict)
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("length", range(1, ALL))
 def test_a_skipped_step_blocks_a_pass(length):
     lines = snapshots(ALL, ALL, length, ALL, ALL)
@@ -51,7 +51,7 @@ def test_a_skipped_step_blocks_a_pass(length):
     assert verdict(lines, complete=True) == ("violated" if length > 1 else "unknown")
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("length", range(1, ALL))
 def test_a_log_may_end_anywhere_but_a_complete_one_only_while_a_marker_travels(length):
     lines = snapshots(ALL, ALL, ALL, length)
@@ -59,6 +59,7 @@ def test_a_log_may_end_anywhere_but_a_complete_one_only_while_a_marker_travels(l
     assert verdict(lines, complete=True) == ("holds" if " send " in lines[-1] else "unknown")
 
 
+@pytest.mark.slow
 def test_a_process_that_goes_on_has_skipped_the_last_snapshot():
     chatter = ["a send ping peer=b message=7", "b receive ping peer=a message=7"]
     assert verdict(snapshots(ALL, ALL, 5) + chatter) == "unknown"
@@ -70,6 +71,7 @@ def test_markers_without_any_state_do_not_pass(complete):
     assert tracekit.analyze(markers, check=CHECK, complete=complete).exit_code == 3
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("anomaly", ["channel-not-recorded", "marker-not-sent", "never-recorded"])
 def test_options_restore_what_a_table_does_not_declare(anomaly, tmp_path):
     table = tmp_path / "run.csv"
@@ -78,7 +80,7 @@ def test_options_restore_what_a_table_does_not_declare(anomaly, tmp_path):
     assert tracekit.analyze(table, complete=True, settle=1)[CHECK].violations[0].anomaly == anomaly
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("protocol", ["chandy-lamport", "lai-yang"])
 def test_no_prefix_of_a_correct_run_has_a_skipped_step(protocol, seed):

@@ -35,6 +35,7 @@ def run(text: str) -> pa.Table:
 RUN = run("h:1 send 1 b, b receive 1, c receive 1, b send 2 c, c receive 3 d, nemesis fault")
 
 
+@pytest.mark.slow
 def test_the_page_lists_the_columns_of_each_view() -> None:
     for view, columns in re.findall(r"^\| `(\w+)` \|.*\| (.*`) \|$", PAGE, re.MULTILINE):
         assert (

@@ -324,6 +324,7 @@ def test_the_excerpts_in_a_folder_are_separate_runs(
     assert run(capsys, "show", tmp_path / "history-stale-read.jsonl", "--why", "c1:0")[0] == 3
 
 
+@pytest.mark.slow
 def test_transactions_survive_json_lines(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -14,6 +14,8 @@ import tracekit
 from tests.samples import result_of
 from tracekit.analysis.blame.ranking import causes_first
 
+pytestmark = pytest.mark.slow
+
 FOLDER = Path(__file__).parents[3] / "sample_traces"
 SAMPLES = tomllib.loads((FOLDER / "MANIFEST.toml").read_text())["sample"]
 VIOLATED = [sample["path"] for sample in SAMPLES if sample["verdict"] == "violated"]

@@ -99,7 +99,7 @@ def analyze_halves(
     return run(f"analyze {newer} {older} {option} {'--from m.toml' if reader == 'mapped' else ''}")
 
 
-@pytest.mark.sweep(quick=1, slow=3)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("scheme", SCHEMES)
 @pytest.mark.parametrize("reader", ["native", "mapped", "drafted"])
 def test_a_stale_read_never_becomes_the_initial_value(scheme: str, reader: str) -> None:
@@ -109,7 +109,7 @@ def test_a_stale_read_never_becomes_the_initial_value(scheme: str, reader: str) 
     assert code == 0 and "5 operations" in output, output
 
 
-@pytest.mark.sweep(quick=1, slow=4)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("scheme", ["kubelet", "olddir", "folders"])
 @pytest.mark.parametrize("reader", ["native", "mapped", "drafted"])
 @pytest.mark.parametrize(("cut", "option"), [(5, ""), (6, "--join")])
@@ -120,6 +120,7 @@ def test_a_split_call_or_an_option_decides_that_files_are_joined(
     assert analyze_halves(SCHEMES[scheme], reader, CORRECT, cut, option)[0] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("counter", ["seq", "index"])
 def test_a_counter_that_goes_on_makes_one_log(counter: str) -> None:
     rows = [row | {counter: k} for k, row in enumerate(history("ann write x 1, ann read x nil"))]
@@ -136,6 +137,7 @@ def test_the_stale_value_may_come_from_any_earlier_file() -> None:
     assert run("analyze . --join")[0] == 1
 
 
+@pytest.mark.slow
 def test_a_rotated_log_goes_on_after_a_restart() -> None:
     rows = history(STALE)
     save(
@@ -188,6 +190,7 @@ FROM_ZERO = f"bob read x 0, {CORRECT}"
 END_MARK = {"tracekit.complete": True}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("second", "summary"),
     [
@@ -204,7 +207,7 @@ def test_finished_tests_share_an_initial_value_that_none_writes(second: str, sum
     assert f"3 runs: {summary}" in run("analyze .")[1]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("reader", ["native", "mapped"])
 def test_a_return_to_the_initial_value_does_not_pass_without_an_end_mark(reader: str) -> None:
     calls = f"{FROM_ZERO}, {FROM_ZERO}"
@@ -230,6 +233,7 @@ def test_clients_may_have_new_names_after_a_restart() -> None:
     assert run("analyze .")[0] == 3
 
 
+@pytest.mark.slow
 def test_shuffled_parts_are_tried_joined() -> None:
     rows = history("ann write x 1, ann write x 2, ann read x 1, ann write y 1, ann read y 1")
     save(
@@ -268,7 +272,7 @@ def test_files_without_times_are_not_joined() -> None:
     assert code == 2 and "TK208" in output and "without a time" in output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["formats", "headers", "systems", "shuffled", "arrays", "returns"])
 def test_join_orders_whatever_has_times(form: str) -> None:
     for calls, expected in ((STALE, 1), (CORRECT, 0)):
@@ -307,7 +311,7 @@ def test_join_refuses_a_copy() -> None:
 # Names that files give to processes
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("files", "processes"), [
     ("10.0.0.1.txt 10.0.0.2.txt n3.east.log", "10.0.0.1 10.0.0.2 n3"),
     ("10.0.0.1.log.1 10.0.0.1.log 10.0.0.2.log", "10.0.0.1 10.0.0.2"),
@@ -320,6 +324,7 @@ def test_the_files_of_one_run_get_distinct_names(files: str, processes: str) -> 
     assert result.exit_code == 1 and sorted(result.trace.processes) == processes.split()
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "names", ["n1.log.1772700000 n1.log", "n1.1772700000.log n1.log", "old/n1.log.1 n1.log"]
 )
@@ -329,7 +334,7 @@ def test_rotated_files_keep_one_name(names: str) -> None:
     assert tracekit.analyze(names.split(), format="m.toml").trace.processes == ("n1",)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", ["{}/n{}.log", "{}/n{}/raft.log", "{}/10.0.0.{}.log"])
 def test_folders_with_the_same_processes_stay_separate_runs(layout: str) -> None:
     save({layout.format(test, k): f"became leader in term {k}\n" for test in "ab" for k in (1, 2)})
@@ -382,6 +387,7 @@ def save_table(names: str, calls: str) -> None:
         )
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "names",
     [
@@ -395,6 +401,7 @@ def test_the_parts_of_hive_and_ray_are_one_table(names: str) -> None:
     assert run("analyze table")[0] == 1
 
 
+@pytest.mark.slow
 def test_an_unfinished_spark_table_does_not_pass() -> None:
     save_table("part-00000.parquet part-00001.parquet", CORRECT)
     Path("table/_temporary/0").mkdir(parents=True)

@@ -197,6 +197,7 @@ def test_a_half_written_line_waits_and_the_end_marker_is_noticed() -> None:
     assert reader.feed(b"", last=True).complete
 
 
+@pytest.mark.slow
 def test_torn_lines_headers_and_coverage() -> None:
     header = {"tracekit.version": 1, "tracekit.run": {"n": 2}}
     lines = [

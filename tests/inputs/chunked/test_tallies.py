@@ -45,7 +45,7 @@ def assert_counts(expected: list[str]) -> None:
         assert counts(feed(LOG, FORMATS, random_cuts(LOG, seed, 4), resume=True)[-1]) == expected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("carried", "rows"), [(1, "1 row"), (2, "2 rows"), (1234, "1,234 rows")])
 def test_pieces_count_what_the_whole_log_does(carried: int, rows: str) -> None:
     write_log(carried)
@@ -64,6 +64,7 @@ def test_each_piece_has_the_count_so_far() -> None:
     assert {code_of(statement) for statement in statements} == {Assumed.READER}
 
 
+@pytest.mark.slow
 def test_rewording_does_not_change_the_sum(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(
         tallies.SENTENCES, tallies.CARRIED, "from up to 1 line earlier, {rows} carried {field}"
@@ -72,6 +73,7 @@ def test_rewording_does_not_change_the_sum(monkeypatch: pytest.MonkeyPatch) -> N
     assert_counts(["from up to 1 line earlier, 9 rows carried key"])
 
 
+@pytest.mark.slow
 def test_a_number_in_the_name_of_a_field_is_not_a_count() -> None:
     write_log(9, '"top 3 rows" = { column = "req", carry = true }')
     assert_counts(["top 3 rows is carried over from an earlier line in 9 rows"])

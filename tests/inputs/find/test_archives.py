@@ -51,7 +51,7 @@ def test_contents_past_the_limit_are_refused(pack, monkeypatch: pytest.MonkeyPat
     assert code == 2 and "TK117" in output and "10 times the size of the file" in output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("pack", [tar, zipped, lambda files: tar(files, "w:gz")])
 def test_an_archive_is_a_folder(pack) -> None:
     files = {
@@ -117,6 +117,7 @@ def test_no_output_overwrites_an_archive() -> None:
     assert "TK305" in run("convert run.tar -o run.tar --to parquet")[1]
 
 
+@pytest.mark.slow
 def test_parquet_in_containers() -> None:
     pq.write_table(pa.Table.from_pylist(events(stale=True)), "run.parquet")
     data = Path("run.parquet").read_bytes()
@@ -140,6 +141,7 @@ def test_a_known_binary_is_named(name: str, contents: bytes, words: str, option:
     assert code == 2 and "error[TK201]: the file is " in output and words in output
 
 
+@pytest.mark.slow
 def test_no_file_of_an_archive_is_lost() -> None:
     save({"twice.tar": tar({"../h.jsonl": STALE, "h.jsonl": FRESH}), "m.toml": ROLES})
     save({"nested.tar": tar({"h.jsonl": FRESH, "more.zip": zipped({"h.jsonl": STALE})})})

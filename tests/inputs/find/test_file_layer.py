@@ -182,7 +182,7 @@ class TestEveryPlace:
     def test_contents_are_decompressed_and_lose_their_hole(self, place, codec, hole):
         assert place.read_back(CODECS[codec](bytes(hole) + FRESH + b"\0\n")) == FRESH + b"\0\n"
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize("codec", ["plain", "gzip"])
     def test_a_rotated_log_with_holes_is_one_log(self, place, codec):
         result = place.analyze_rotated(
@@ -266,6 +266,7 @@ class TestExpansion:
                 with pytest.raises(TracekitError, match="TK117"):
                     stream.read(2_000_000)
 
+    @pytest.mark.sweep(quick=2)
     @pytest.mark.parametrize("codec", PACKERS)
     def test_a_repetitive_log_is_read(self, codec, monkeypatch):
         monkeypatch.setattr(compression, "FEW_SHORT_LINES", 0)

@@ -155,7 +155,7 @@ def test_a_rotated_syslog_of_several_hosts() -> None:
     assert code == 1 and "syslog.1:1" in output and "syslog:1" in output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["etcd-server-log", "ccf-raft-trace", "zookeeper-log"])
 def test_findings_point_into_the_right_file_after_the_nodes_are_joined(name: str) -> None:
     lines = LOGS[name].write(Random(0), True)

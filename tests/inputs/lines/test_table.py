@@ -19,6 +19,7 @@ def table_of(*lines):
     return LineTable("run.log", np.arange(1, len(lines) + 1), pa.array(lines, pa.large_string()))
 
 
+@pytest.mark.sweep(quick=7)
 @pytest.mark.parametrize(
     "stamp",
     [

@@ -184,6 +184,7 @@ def test_the_receiver_keeps_records_and_notes_refusals(
     assert analyze(receiver.path).exit_code == 0
 
 
+@pytest.mark.slow
 @BOTH
 def test_rules_see_the_records_beside_spans_and_their_damage(tmp_path: Path, encoding: str) -> None:
     keywords = {"per": "order.id", "rules": "charged at most once"}

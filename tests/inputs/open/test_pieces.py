@@ -124,7 +124,7 @@ def mutations(seed: int, write: Callable[[Random], str], alphabet: str) -> Itera
         )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [-1, 0], ids=["interpreted", "compiled"])
 def test_the_kernel_accepts_only_json_and_writes_it_as_the_encoder_does(work: int) -> None:
     texts = [text.encode() for text in mutations(1, odd_texts.any_json, '[]{},:"\\ 0-.eu\t')]
@@ -251,6 +251,7 @@ class TestText:
             list(Text(file_of(gzip.compress(b"\n" * 5000))).pieces())
 
 
+@pytest.mark.slow
 def test_the_kernel_finds_the_rows_that_arrow_finds() -> None:
     random = Random(4)
     header = csv_rows.Header(1, ",", ["process", "kind"], False)

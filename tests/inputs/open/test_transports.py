@@ -117,7 +117,7 @@ def verdict(options=""):
 # Losses
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("style", STYLES)
 def test_dropped_messages_count_like_a_gap(style):
     journal(style, STALE)
@@ -128,7 +128,7 @@ def test_dropped_messages_count_like_a_gap(style):
         assert code == expected and "the log has lost 2 lines" in output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("style", "message"), [("json", None), ("json-pretty", None), ("short", "[9B blob data]")]
 )
@@ -147,6 +147,7 @@ def test_a_later_loss_or_another_services_excuses_nothing(style):
     assert verdict() == 1
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("style", ["short", "json", "cat"])
 def test_a_loss_begins_after_the_last_line_of_its_service(style):
     journal(style, [*STALE[:4], *({**WEB, "MESSAGE": line} for line in STALE[4:]), notice()])
@@ -187,7 +188,7 @@ def test_a_converted_file_keeps_its_losses(file):
     assert run(f"analyze {file}")[0] == 3
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("unwrap", ["", "unwrap = false", "unwrap = true"])
 def test_no_mapping_ignores_a_loss(unwrap):
     lines = [
@@ -206,7 +207,7 @@ def test_no_mapping_ignores_a_loss(unwrap):
     assert verdict("--from m.toml") == 3
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("style", ["short", "cat"])
 @pytest.mark.parametrize(
     "form", ["{{:process {}, :type :{kind}, :f :{f}, :value {value}}}", "{} :{kind} :{f} {value}"]
@@ -229,6 +230,7 @@ def test_a_lost_release_is_not_an_overlap():
     assert verdict() == 3
 
 
+@pytest.mark.slow
 def test_joined_servers_keep_their_losses():
     for node in "ab":
         line = f"2026-03-04 11:00:00.000000 I | raft: {node * 16} became follower at term 1"
@@ -287,7 +289,7 @@ LAST = {
 }
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("style", ["json", "export", "verbose"])
 @pytest.mark.parametrize(("first", "other", "last"), [
     (FIRST, {}, LAST),
@@ -314,6 +316,7 @@ def test_a_line_that_lacks_a_piece_is_lost(start, ordinal):
 # The export format
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("size", [0x10A, 0xA0D, 0x1FF])
 def test_binary_fields_may_hold_anything(size):
     forged = f"\n\nMESSAGE={STALE[0]}\nMESSAGE\n\1\0\0\0\0\0\0\0x\n".ljust(size, "\r")

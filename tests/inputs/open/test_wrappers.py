@@ -76,7 +76,7 @@ def test_a_mapping_that_reads_the_wrapper_keeps_its_meaning() -> None:
     assert tracekit.read_trace("run.log", "never.toml").processes == ("run",)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("wrapper", ["compose-timestamps", "kubectl", "journald", "journald-json"])
 def test_the_wrapper_supplies_the_time(wrapper: str) -> None:
     rows = [
@@ -101,6 +101,7 @@ def test_a_mapping_may_take_the_wrappers_time() -> None:
     assert run("analyze run.log --from m.toml")[0] == 1
 
 
+@pytest.mark.slow
 def test_other_containers_are_accounted_for() -> None:
     etcd = [(node, line.format(node=f"{node[-1]}a" * 8)) for node, line in elections(2, ETCD)]
     save(
@@ -123,6 +124,7 @@ def test_an_unknown_system_beside_a_known_one_is_checked_too() -> None:
     assert code == 1 and "app-1" in output
 
 
+@pytest.mark.slow
 def test_a_container_that_the_mapping_cannot_read_blocks_a_pass() -> None:
     save(
         {
@@ -229,7 +231,7 @@ def test_containers_of_several_hosts_may_share_a_name() -> None:
     assert code == 1 and "east and west both led term 1" in output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 @pytest.mark.parametrize(
     "prefixes",

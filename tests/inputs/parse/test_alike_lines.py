@@ -26,6 +26,7 @@ def random_lines(seed: int) -> list[str]:
     return ["".join(random.choices(PARTS, k=random.randrange(9))) for _ in range(2000)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_the_kernel_changes_no_shape(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     too_long = "1234 " * leftovers.MAX_LINE
@@ -46,6 +47,7 @@ def test_lines_that_differ_only_in_ids_form_one_group(monkeypatch: pytest.Monkey
     assert runs.group_alike(texts).labels == ["token a0 took 0 ms"]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_shorter_values_change_no_token(seed: int) -> None:
     for line in random_lines(seed):

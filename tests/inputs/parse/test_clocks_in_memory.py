@@ -50,6 +50,7 @@ def read(path: Path, style: str) -> Trace:
     return read_trace(path, lines=TEMPLATES if style == "line" else None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("style", WRITERS)
 def test_clocks_are_refused_only_if_they_do_not_fit(
     style: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -67,6 +68,7 @@ def test_clocks_are_refused_only_if_they_do_not_fit(
     assert error.found == "2,000 vector clocks of 2,000 processes need another 8 MB"
 
 
+@pytest.mark.slow
 def test_the_command_says_where_what_and_what_to_do(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -92,6 +94,7 @@ def test_a_drafted_table_with_too_many_entries_is_not_called_unknown(
     assert "TK205" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_an_order_that_does_not_fit_is_tried_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -122,6 +125,7 @@ def test_described_clocks_may_repeat_be_missing_or_mix_their_forms(tmp_path: Pat
     assert clocks == [[1], None, [1, 5_000_000_000], [0, 0, 1], [1]]
 
 
+@pytest.mark.slow
 def test_a_clock_that_spans_many_pages_has_zeros_between_its_entries() -> None:
     last = 100 * mmap.PAGESIZE
     entries = Entries(np.array([2]), np.array([3, last]), np.array([7, 9]), np.array([True]))

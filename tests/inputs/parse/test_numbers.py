@@ -94,7 +94,7 @@ def test_an_inexact_integer_is_refused(value):
     assert parse_integer(value) is None
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mapping", ["infer", "m.toml"])
 @pytest.mark.parametrize(
     "row",
@@ -119,7 +119,7 @@ def test_a_cell_that_is_not_a_number_costs_only_its_row(row, mapping):
     assert run(f"analyze a.csv --from {mapping}")[0] in (1, 3)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("read", "expected"), [("oak", 1), ("elm", 3)])
 def test_a_call_whose_duration_is_a_formula_error_may_hide_a_violation_but_explains_none(
     read, expected
@@ -130,6 +130,7 @@ def test_a_call_whose_duration_is_a_formula_error_may_hide_a_violation_but_expla
     assert code == 1 or "a.csv:5 has #DIV/0! in place of a time" in output
 
 
+@pytest.mark.slow
 def test_an_ambiguous_comma_never_decides_the_verdict():
     save({"a.csv": calls([0, 5000, 5100], ["1,250"] * 3, "oak"), "m.toml": CALLS})
     code, output = run("analyze a.csv --from m.toml")

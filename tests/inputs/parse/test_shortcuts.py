@@ -39,6 +39,7 @@ def always_prefilter(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(captures, "SLICE", 17)
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.usefixtures("always_prefilter")
 @pytest.mark.parametrize("words", [["lock"], ["ask", "ok"], ["locked", "s"], ["ül", "ok"]])
 def test_the_prefilter_misses_no_word(words: list[str]) -> None:

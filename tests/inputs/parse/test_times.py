@@ -71,6 +71,7 @@ def convert(items: list[Any], unit: str) -> list[int | None]:
     )
 
 
+@pytest.mark.slow
 @given(st.lists(iso_strings() | st.sampled_from(["", "soon", "2026-01", "é"]), max_size=12))
 def test_iso_agrees_with_the_reference(texts: list[str]) -> None:
     expected = [reference(text) for text in texts]

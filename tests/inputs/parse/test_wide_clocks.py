@@ -104,6 +104,7 @@ def test_a_search_that_takes_too_many_steps_is_left_to_re2() -> None:
     )
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     "odd", ["", '"n1":2,"n1":3', '"\\u006e1":4', '"n1":-1', '"n1":1.0', f'"n1":{2**62}', '"":1']
 )

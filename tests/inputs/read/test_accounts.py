@@ -118,6 +118,7 @@ def test_other_output_is_only_counted(name: str, tmp_path: Path) -> None:
     assert not trace.set_aside.describe_relevant(lambda field: True)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     "name", ["jepsen-log", "jepsen-edn", "mapped-text", "shiviz", "zookeeper-log", "ccf-raft-trace"]
 )
@@ -130,7 +131,7 @@ def test_a_garbled_event_may_matter(name: str, tmp_path: Path) -> None:
         assert [shape.place for shape in account.shapes if shape.fields] == ["run.log:6"], remains
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", [".parquet", ".jsonl", ".csv"])
 def test_converting_does_not_unblock_a_pass(ending: str, tmp_path: Path) -> None:
     log = LOGS["jepsen-log"]

@@ -91,6 +91,7 @@ def test_a_named_file_is_drafted_and_one_in_a_folder_is_not() -> None:
     assert "the columns were guessed" in run("convert logs/h.csv -o h.parquet")
 
 
+@pytest.mark.slow
 def test_an_excerpt_is_read_like_the_logs_beside_it() -> None:
     """The second paste lacks the logger's name, by which the format is recognised."""
     Path("logs").mkdir()

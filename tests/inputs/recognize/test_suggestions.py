@@ -67,7 +67,7 @@ def random_lines(seed):
     return lines
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_every_template_matches_the_lines_that_it_was_made_from(seed):
     assert_templates_match(random_lines(seed))
@@ -115,7 +115,7 @@ def test_shapes_do_not_depend_on_the_language():
     assert [codecs.decode(template, "rot13") for template in foreign] == templates(lines)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="the quoting is that of a POSIX shell")
 @pytest.mark.parametrize(("options", "code"), [((), 2), (("--from", "infer"), 3)])
 def test_a_suggested_option_needs_only_names_and_a_verb(tmp_path, options, code):
@@ -127,6 +127,7 @@ def test_a_suggested_option_needs_only_names_and_a_verb(tmp_path, options, code)
     assert "k1 and k2 both led term 4" in run("analyze", tmp_path / "a.log", option, edited).output
 
 
+@pytest.mark.slow
 def test_many_files_share_one_screen_with_the_rarest_shape(tmp_path):
     chatter = "".join(f"{'bla ' * length}1\n" for length in range(1, 30))
     for number in range(12):
@@ -139,6 +140,7 @@ def test_many_files_share_one_screen_with_the_rarest_shape(tmp_path):
     assert "ganz selten und ziemlich ... laut {} => VERB" in output
 
 
+@pytest.mark.slow
 def test_infer_lists_every_shape_for_editing(tmp_path):
     (tmp_path / "a.log").write_text(LOG)
     table = run("convert", tmp_path / "a.log", "--infer").stdout
@@ -193,6 +195,7 @@ def elections(stands="starts an election in term {term}", wins="m{n} is now lead
     return lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("more", "code"), [([], 0), (["m2 is now leader of term 4"], 1)])
 def test_guessed_raft_options_work_as_they_are(tmp_path, more, code):
     options = suggest(tmp_path, elections() + more)

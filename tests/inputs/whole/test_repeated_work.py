@@ -45,6 +45,7 @@ def write_runs(folder: Path) -> Path:
     return path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kept_share", [texts.KEPT_SHARE, 0])
 def test_a_panic_belongs_to_its_run_whether_or_not_the_lines_are_kept(
     kept_share: float,
@@ -60,6 +61,7 @@ def test_a_panic_belongs_to_its_run_whether_or_not_the_lines_are_kept(
     assert capsys.readouterr().out.count("hit a fatal error") == 1
 
 
+@pytest.mark.slow
 def test_the_runs_of_a_log_share_its_lines_and_its_digest(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -81,6 +83,7 @@ def test_the_digest_follows_a_change_that_keeps_the_size_and_the_time(tmp_path: 
         assert digests == {hashlib.sha256(path.read_bytes()).hexdigest()}
 
 
+@pytest.mark.slow
 def test_a_draft_that_no_check_can_use_is_written_only_on_request(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -112,7 +112,7 @@ def test_the_command_line_and_python_give_the_same_json(
     assert result.verdict == verdict
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "skipped"),
     [("stray", "stray/notes.txt"), ("nodes --from node.toml", "nodes/n3.log")],
@@ -154,6 +154,7 @@ def test_an_unreadable_recording_is_never_skipped(command):
         tracekit.analyze("stray")
 
 
+@pytest.mark.slow
 def test_a_run_is_complete_only_if_all_its_logs_are(command):
     write("some.toml", 'join = true\n[[overrides]]\npaths = ["late/b.jsonl"]\ncomplete = true')
     write("all.toml", 'join = true\n[[overrides]]\npaths = ["late"]\ncomplete = true')

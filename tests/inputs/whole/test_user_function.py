@@ -29,6 +29,7 @@ def save(records, name="out.json"):
     return name
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", ["out.json", "out.json.gz", "out.zip"])
 def test_the_function_can_open_its_file(name, capsys):
     Path("out.json.gz").write_bytes(gzip.compress(Path(save(LEADERS)).read_bytes()))

@@ -164,6 +164,7 @@ class TestAgainstAllCuts:
             small.cuts, holds.__getitem__
         ), text
 
+    @pytest.mark.sweep(quick=1)
     @examples(120)
     @given(executions(max_events=9), st.data())
     def test_up_follows_crashes_and_restarts(self, rows: list[Row], data: st.DataObject) -> None:
@@ -312,6 +313,7 @@ def _less(small: Small, cut: Counts) -> bool:
 
 @pytest.mark.usefixtures("mode")
 class TestArbitraryRecordings:
+    @pytest.mark.sweep(quick=1)
     @examples(150)
     @given(recordings(max_events=9), totals(), st.integers(-2, 3), st.data())
     def test_a_result_is_correct_or_absent_on_damaged_runs(

@@ -81,7 +81,7 @@ def test_the_sends_that_fit_are_those_found_by_trying_each():
             assert fits.only[at] == (fitting[0] if len(fitting) == 1 else -1)
 
 
-@pytest.mark.sweep(quick=2, slow=10)
+@pytest.mark.sweep(slow=12)
 @pytest.mark.parametrize("seed", range(100))
 def test_certain_links_are_true_and_guesses_make_no_cycle(seed):
     random = Random(seed)
@@ -104,7 +104,7 @@ def test_certain_links_are_true_and_guesses_make_no_cycle(seed):
     assert certain
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", protocols())
 def test_reference_runs_get_their_true_sends(name):
     calm = simulate(name, 0, is_calm=True, operations=30)
@@ -173,6 +173,7 @@ def test_a_type_whose_sends_are_not_logged_gets_no_link():
     assert len(order.edges()) == len(order.guesses) == 0
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("options", "other_line", "expected"),
     [

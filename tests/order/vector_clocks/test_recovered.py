@@ -177,6 +177,7 @@ class TestWrongVectors:
         assert len(hb.unordered) <= 2 * len(wrong)
         self.check(rows, hb)
 
+    @pytest.mark.sweep(quick=1)
     @examples(150)
     @given(executions(), st.data(), st.booleans())
     def test_arbitrary_vectors_give_a_valid_order(

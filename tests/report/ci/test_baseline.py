@@ -44,6 +44,7 @@ def test_the_same_bug_in_a_new_recording_from_another_folder(
     assert "rule broken here" in analyze(". -v").out
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "change", [{"paths": ["runs/b.jsonl"]}, {"check": "raft.x"}, {"anomalies": ["other"]}]
 )
@@ -69,6 +70,7 @@ def test_a_glob_is_not_gone_while_one_run_has_the_violation() -> None:
     assert done.code == 0 and "GONE" not in done.out
 
 
+@pytest.mark.slow
 def test_an_entry_is_gone_only_if_a_run_shows_that_it_holds() -> None:
     log("other.jsonl", *GOOD)
     log(FILE, IDLE)

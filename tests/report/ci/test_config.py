@@ -37,6 +37,7 @@ def test_later_sections_win_and_a_run_gets_the_checks_of_all_its_files(
     assert not find_config().sections
 
 
+@pytest.mark.slow
 def test_the_command_line_wins() -> None:
     write("tracekit.toml", 'check = "paxos"')
     log("a.jsonl", *BAD)

@@ -41,7 +41,7 @@ def test_input_that_was_named_but_not_checked_fails(arguments: str) -> None:
     assert analyze(arguments).code == 2
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", ["runs/{}/{}.jsonl", "runs/{}/{}/node.jsonl"])
 def test_runs_in_folders_are_not_mixed(layout: str) -> None:
     """The first run lacks the log of c.
@@ -61,6 +61,7 @@ def test_runs_in_folders_are_not_mixed(layout: str) -> None:
     assert out.endswith("3 runs: 1 violated, 2 hold\n") and layout.format(2, "b") + ":2" in out
 
 
+@pytest.mark.slow
 def test_nodes_that_never_name_each_other_get_a_hint() -> None:
     for node in "ab":
         log(f"runs/{node}.jsonl", leader(node))

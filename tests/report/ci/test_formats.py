@@ -69,6 +69,7 @@ def test_junit(mixed: str) -> None:
     )
 
 
+@pytest.mark.slow
 def test_sarif(mixed: str) -> None:
     run = read_sarif(analyze(f"{mixed} --format sarif").out)
     assert [result["level"] for result in run["results"]] == ["error", "error", "warning"]
@@ -91,6 +92,7 @@ def test_sarif(mixed: str) -> None:
     assert read_sarif(analyze("runs/good.jsonl --format sarif").out)["results"] == []
 
 
+@pytest.mark.slow
 def test_gitlab_knows_a_finding_again_on_another_line(mixed: str) -> None:
     issues = json.loads(analyze(f"{mixed} --format gitlab").out)
     assert [issue["severity"] for issue in issues] == ["blocker", "critical", "major", "info"]
@@ -105,6 +107,7 @@ def test_gitlab_knows_a_finding_again_on_another_line(mixed: str) -> None:
     assert again["location"] == {"path": "runs/bad.jsonl", "lines": {"begin": 3}}
 
 
+@pytest.mark.slow
 def test_json_lines(mixed: str) -> None:
     lines = list(
         map(json.loads, analyze(f"{mixed} --format jsonl --format json=all.json").out.splitlines())
@@ -125,6 +128,7 @@ def test_json_lines(mixed: str) -> None:
     assert lines[1]["baseline"]["gone"] == lines[4]["baseline"]["accepted"] == [SAFETY]
 
 
+@pytest.mark.slow
 def test_github_in_a_subfolder(mixed: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("GITHUB_WORKSPACE", str(tmp_path))
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "no/such/folder")

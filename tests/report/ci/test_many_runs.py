@@ -70,6 +70,7 @@ def explained(out):
     return re.findall(r"(?m)^== runs/(\S+)", out)
 
 
+@pytest.mark.slow
 def test_the_table_comes_first_and_the_shortest_run_explains_its_group():
     longer = (*BAD, leader("c", 2))
     write_elections([GOOD, longer, BAD, GOOD, longer])
@@ -81,6 +82,7 @@ def test_the_table_comes_first_and_the_shortest_run_explains_its_group():
     assert len(explained(analyze("runs -v").out)) == 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_the_counts_add_up_and_agree_with_the_json(seed):
     rng = random.Random(seed)
@@ -94,6 +96,7 @@ def test_the_counts_add_up_and_agree_with_the_json(seed):
     assert done.code == as_json.code == 2
 
 
+@pytest.mark.slow
 def test_checking_briefly_changes_nothing_that_is_shown(monkeypatch):
     def show():
         return re.sub(r"[\d.]+ s, exit", "", analyze("runs").out)
@@ -105,6 +108,7 @@ def test_checking_briefly_changes_nothing_that_is_shown(monkeypatch):
     assert brief == show()
 
 
+@pytest.mark.slow
 def test_another_format_keeps_all_that_a_run_gets_alone(monkeypatch, tmp_path):
     def findings(run):
         return [(check["check"], check["verdict"], check["violations"]) for check in run["checks"]]
@@ -117,6 +121,7 @@ def test_another_format_keeps_all_that_a_run_gets_alone(monkeypatch, tmp_path):
     assert list(map(findings, together)) == list(map(findings, alone))
 
 
+@pytest.mark.slow
 def test_failed_tests_are_grouped_by_their_message():
     messages = ["", "no agreement on 7", "lost a payout", "no agreement on 12", ""]
     write_go_tests([("TestPay", TURNS, message) for message in messages])
@@ -133,6 +138,7 @@ def test_runs_in_folders_are_named_after_them():
     assert "shortest: seed-1; also seed-3\n" in analyze("runs").out
 
 
+@pytest.mark.slow
 def test_known_violations_are_apart_from_new_ones():
     write_elections([BAD, BAD, GOOD, GOOD])
     analyze("runs --baseline known.json --update-baseline")
@@ -142,6 +148,7 @@ def test_known_violations_are_apart_from_new_ones():
     assert "GONE          runs/run-1.jsonl" in out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("failing", "healthy", "is_quoted"),
     [
@@ -162,12 +169,14 @@ def test_a_line_is_quoted_only_if_it_separates_enough_runs(failing, healthy, is_
     assert re.findall(r"\| (.*)", table) == ["lease 0 ran out   (run-0.log:1)"] * is_quoted
 
 
+@pytest.mark.slow
 def test_runs_in_one_file_are_compared_by_their_own_lines():
     failing = [("TestPay", [*OVERLAP, "lease ran out"], "twice")] * 2
     write_go_tests([("TestPay", TURNS, "")] * 5 + failing)
     assert "| lease ran out" in table_of(analyze("out.log").out)
 
 
+@pytest.mark.slow
 def test_the_report_knows_of_the_baseline_and_of_unreadable_files(tmp_path):
     write_elections([BAD, GOOD, GOOD, GOOD])
     analyze("runs --baseline known.json --update-baseline")
@@ -178,6 +187,7 @@ def test_the_report_knows_of_the_baseline_and_of_unreadable_files(tmp_path):
     assert "broken.parquet" in page
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("passed", "failed"),
     [
@@ -202,17 +212,20 @@ def test_a_failure_is_told_by_its_reason_and_not_by_its_last_line(passed, failed
     assert "|" not in table_of(out), "the tester's report is no observation"
 
 
+@pytest.mark.slow
 def test_a_test_that_was_killed_is_not_healthy():
     write_locks([TURNS] * 3)
     write("runs/killed.log", f"=== RUN   TestPay\n{timed(TURNS)}")
     assert analyze("runs").out.endswith("4 runs: 1 maybe stuck, 3 hold\n")
 
 
+@pytest.mark.slow
 def test_a_second_bug_in_a_run_that_is_not_explained_is_named():
     write_locks([TURNS, TURNS, OVERLAP, [*OVERLAP, TURNS[0], TURNS[3], TURNS[1]]])
     assert "also violated: lock.owner-release in run-3.log" in table_of(analyze("runs").out)
 
 
+@pytest.mark.slow
 def test_a_fatal_message_outranks_an_unusual_remark():
     write_locks([TURNS] * 3)
     ending = "    a_test.go:5: retrying\napply error: index 3 differs\nFAIL\tlab\t0.1s\n"

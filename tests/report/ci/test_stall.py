@@ -26,6 +26,7 @@ def stuck(project: None) -> None:
     write("tracekit.toml", DESCRIPTION)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("option", "code", "level", "severity", "tag"),
     [
@@ -48,6 +49,7 @@ def test_every_host_gets_the_place(
     assert ERROR in suites.findtext(f".//testcase[@name='progress']/{tag}", "")
 
 
+@pytest.mark.slow
 def test_the_summary_of_many_runs_names_the_stuck_one() -> None:
     write("tracekit.toml", f"{DESCRIPTION}join = false")
     for name in "abc":
@@ -59,6 +61,7 @@ def test_the_summary_of_many_runs_names_the_stuck_one() -> None:
     assert "4 runs: 1 stuck, 3 hold" in done.out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "option"),
     [
@@ -75,15 +78,18 @@ def test_progress_adds_to_the_configured_checks(settings: str, option: str) -> N
     assert {check["check"] for check in checks if check["required"]} == {SAFETY, "progress"}
 
 
+@pytest.mark.slow
 def test_an_empty_override_drops_it() -> None:
     write("tracekit.toml", f'{DESCRIPTION}check = "progress"{OVERRIDE}check = []')
     assert analyze("run.log").code == 0
 
 
+@pytest.mark.slow
 def test_no_glob_selects_it() -> None:
     assert "progress" not in tracekit.analyze("run.log", lines=LINES, checks="*")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("check", "code"), [("*", 1), ("progress", 0)])
 def test_a_baseline_must_name_it(check: str, code: int) -> None:
     entry = {"paths": ["*"], "check": check, "anomalies": ["commit"]}
@@ -91,6 +97,7 @@ def test_a_baseline_must_name_it(check: str, code: int) -> None:
     assert analyze("run.log --check progress --baseline known.json").code == code
 
 
+@pytest.mark.slow
 def test_an_assertion_fails_only_on_request() -> None:
     tracekit.assert_holds("run.log", lines=LINES)
     with pytest.raises(tracekit.CheckFailed, match=ERROR):

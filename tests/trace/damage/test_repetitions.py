@@ -46,7 +46,7 @@ TWICE = (1, 2, 2, 3)
 BATCH = (1, 2, 1, 2, 3)
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=6)
 @pytest.mark.parametrize("form", ["frame", "parquet", "jsonl", "csv"])
 @pytest.mark.parametrize(
     ("frame", "expected"),
@@ -125,6 +125,7 @@ def test_a_repeat_that_leaves_a_history_undecided_is_named(tmp_path):
     assert tracekit.analyze(path, repeats="drop").verdict == "holds"
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("options", [{}, {"repeats": "keep"}, {"repeats": "drop"}])
 @pytest.mark.parametrize(
     ("response", "expected"), [("ok read 1", "holds"), ("ok read nil", "violated")]

@@ -94,6 +94,7 @@ def test_unanswered_writes_agree_with_the_oracle(sessions: list[list[Op]]) -> No
         compare(sessions)
 
 
+@pytest.mark.slow
 @examples(80)
 @given(programs(most=5, unique=False))
 def test_ambiguous_reads_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
@@ -227,6 +228,7 @@ def test_a_conflict_cycle_gives_the_reason_for_each_edge() -> None:
     } <= ties
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds", ["123", "321", "231"])
 def test_the_story_follows_causality_whatever_the_clocks_say(seconds, tmp_path):
     logs = {

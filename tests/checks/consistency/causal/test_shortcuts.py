@@ -66,7 +66,7 @@ def random_past(
     )  # type: ignore[arg-type]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verbatim", "columns", "work"), [(10**6, 100, 0), (0, 100, 0), (0, 2, 0), (0, 4, 10**9)]
 )
@@ -171,6 +171,7 @@ def test_views_agree_with_saturation(work: int, monkeypatch: pytest.MonkeyPatch)
     assert outcomes == {None, True, False}
 
 
+@pytest.mark.slow
 def test_witnesses_of_violated_views_are_valid(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(checks, "MAX_CERTIFIED", 0)
     monkeypatch.setattr(checks, "MAX_SATURATED", 0)
@@ -237,6 +238,7 @@ def test_times_suggest_the_order_but_sessions_decide() -> None:
     }
 
 
+@pytest.mark.slow
 def test_an_order_explains_exactly_if_its_replay_does() -> None:
     random = Random(4)
     outcomes = set()

@@ -68,7 +68,7 @@ def test_without_a_settling_time_it_says_the_same_and_names_the_option(judge):
     assert result.tried[0].startswith("--settle")
 
 
-@pytest.mark.sweep(quick=6)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("log", "verdict"),
     [
@@ -104,12 +104,14 @@ def test_a_verdict_needs_final_states(judge, log, verdict):
     assert judge(log, settle="5s").verdict == verdict
 
 
+@pytest.mark.slow
 def test_a_log_of_every_change_needs_no_states_at_its_end(judge):
     assert judge(ON_CHANGE, settle="5s").tried[0].startswith("--complete")
     assert judge(ON_CHANGE, settle="5s", complete=True).verdict is Verdict.VIOLATED
     assert judge(ON_CHANGE, complete=True).verdict is Verdict.UNKNOWN
 
 
+@pytest.mark.slow
 def test_each_key_is_compared_by_itself(judge):
     agreed = "a puts x 1 | a has x = 1 | b has x = 1 | a puts y 2 | a has y = 2"
     assert judge(f"{agreed} | b has y = 2", KEYED).verdict is Verdict.HOLDS
@@ -127,6 +129,7 @@ def test_a_written_key_that_no_replica_prints_blocks_a_pass(judge):
     assert result.reasons == ("y was written, but no replica records a value for it",)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("last_read", "verdict"), [(1, "holds"), ("nil", "unknown")])
 def test_equal_states_do_not_hide_reads_that_differ(judge, last_read, verdict):
     lines = {**KEYED, "{process} gets {key} {value}": "read took=0"}
@@ -163,6 +166,7 @@ def test_lists_are_sets_only_if_the_description_says_so(judge):
     assert judge(log, as_sets, settle="1s").verdict is Verdict.HOLDS
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("placeholder", ["{value}", "{value...}"])
 def test_a_state_that_is_cut_off_neither_passes_nor_accuses(judge, placeholder):
     log = "0 a holds {x} | 0 b holds {x} | 9 a holds {x} | 9 b holds {x, y"
@@ -170,6 +174,7 @@ def test_a_state_that_is_cut_off_neither_passes_nor_accuses(judge, placeholder):
     assert judge(log, lines, settle="5s").verdict is Verdict.UNKNOWN
 
 
+@pytest.mark.slow
 def test_the_same_updates_must_give_the_same_values(judge):
     log = "a merged u | b merged u | a has x = {1, 2} | a has y = 1 | b has x = {2, 1} | b has y ="
     lines = {**KEYED, "{process} merged {update}": "replica.deliver"}
@@ -178,6 +183,7 @@ def test_the_same_updates_must_give_the_same_values(judge):
     assert "y is 1 at a, but 2 at b" in judge(f"{log} 2", lines, check).violations[0].summary
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "state",
     [
@@ -232,7 +238,7 @@ def simulate(rng, style, drops):
     return lines, states["a"] == states["b"] == states["c"]
 
 
-@pytest.mark.sweep(quick=4, slow=120)
+@pytest.mark.sweep(quick=1, slow=123)
 @pytest.mark.parametrize("style", ["often", "at the end", "on change"])
 @pytest.mark.parametrize("seed", range(200))
 def test_the_verdict_is_that_of_the_real_final_states(judge, seed, style):
@@ -248,7 +254,7 @@ def test_the_verdict_is_that_of_the_real_final_states(judge, seed, style):
     )
 
 
-@pytest.mark.sweep(quick=4, slow=120)
+@pytest.mark.sweep(quick=1, slow=123)
 @pytest.mark.parametrize("style", ["often", "rarely", "at the end", "on change"])
 @pytest.mark.parametrize("seed", range(200))
 def test_a_correct_store_is_not_accused_when_lines_are_lost(judge, seed, style):

@@ -176,7 +176,7 @@ def test_a_stale_read_far_from_any_append_is_not_called_unwritten() -> None:
     assert [violation.anomaly for violation in result.violations] == ["no-linearization"]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("compiled", [False, True])
 def test_many_keys_and_clients_need_no_search(
     compiled: bool, monkeypatch: pytest.MonkeyPatch
@@ -251,6 +251,7 @@ def test_chains_of_a_log_agree_with_the_definition(entries: str, search: Search)
         assert explains_object([ops[at] for at in order], (), log), ops
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("compiled", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_only_the_violated_log_is_searched(compiled: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine, "COMPILE_FROM", 0 if compiled else 10**9)

@@ -179,7 +179,7 @@ def test_many_keys_at_once_compiled_or_not_agree_with_the_search(model: str) -> 
     assert set(interpreted.broken) == set(searched.broken) & judged and interpreted.broken
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["queue", "stack"])
 @pytest.mark.parametrize("scale", [1, 10**6])
 def test_guessed_results_of_open_removals_agree_with_the_definition(

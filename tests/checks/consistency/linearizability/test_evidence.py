@@ -151,6 +151,7 @@ def test_edges_of_witnesses_go_forward(ops: list[Op]) -> None:
             assert all(names.index(e.start) < names.index(e.end) for e in violation.edges)
 
 
+@pytest.mark.slow
 def test_all_are_counted_and_twenty_listed() -> None:
     ops = [op for _ in range(30) for op in STALE]
     keys = [key for key in range(30) for _ in STALE]

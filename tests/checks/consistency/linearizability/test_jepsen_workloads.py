@@ -70,6 +70,7 @@ def test_a_register_may_hold_triples() -> None:
     assert (found.check, str(found.verdict)) == ("consistency.linearizable", "holds")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("end", "expected"), [("ok", "holds"), ("info", "holds"), ("fail", "G1a")])
 def test_a_dirty_read_saw_a_write_that_failed(end: str, expected: str) -> None:
     calls = [(0, "write", 7, 7, end), (1, "read", None, [-1, -1]), (1, "read", None, [-1, 7])]
@@ -125,7 +126,7 @@ def test_two_increments_with_one_result_are_a_lost_update() -> None:
     assert outcome("monotonic", (0, "inc", 3, {3: 0}), (1, "inc", 3, {3: 0})) == "lost-update"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ["ok", "info", "fail"])
 def test_sequential_reads_miss_no_subkey_after_they_have_seen_one(end: str) -> None:
     for there in product((False, True), repeat=3):

@@ -127,6 +127,7 @@ class Asked(Budget):
         return self.seconds
 
 
+@pytest.mark.slow
 def test_a_timeout_within_one_event_leaves_a_queue_undecided() -> None:
     ops = [Op("enqueue", 1 + i % 2, None, "ok", 0, 9) for i in range(6)]
     ops += [Op("dequeue", None, 1 + i % 2, "ok", 2, 20 + i) for i in range(6)]

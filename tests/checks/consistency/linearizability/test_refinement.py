@@ -144,6 +144,7 @@ def test_no_refutation_gets_stuck_before_the_exact_sweep(program_order, search):
             assert sweep.advance_to(end, MERGED, Budget(600), COMPILED) == HOLDS
 
 
+@pytest.mark.slow
 def test_refinement_agrees_with_the_exact_sweep_however_little_it_starts_with(monkeypatch, search):
     for name, value in {
         "NARROW": SINGLE,
@@ -185,7 +186,7 @@ def test_jepsens_register_test_is_decided_in_few_steps(seed, tmp_path: Path):
     assert all(violation.facts.get("minimal", True) for violation in result.violations)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("values", [5, 200])
 def test_a_read_that_nothing_explains_is_found_after_hundreds_of_timeouts(values):
     ops = ops_of(RegisterTest(calls=1500, clients=30, timeouts=0.2, values=values))

@@ -34,7 +34,7 @@ def in_turn(text, run=EMPTY):
     return trace_of(sessions, run, [number for number, ops in enumerate(sessions) for _ in ops])
 
 
-@pytest.mark.sweep(quick=1, slow=6)
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", range(100))
 def test_small_histories_agree_with_the_definitions(seed):
     rng = random.Random(seed)
@@ -84,7 +84,7 @@ def is_violated(check, execution):
     return checks()[check].run(execution, execution.options).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.sweep(quick=6, slow=150)
+@pytest.mark.sweep(quick=1, slow=155)
 @pytest.mark.parametrize("seed", range(3000))
 def test_the_search_agrees_with_trying_every_choice(seed):
     """These histories are too long for the definitions, and have messages and deletes."""
@@ -113,6 +113,7 @@ def test_the_search_agrees_with_trying_every_choice(seed):
         check_witness(result)
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(
     ("check", "text"),
     [

@@ -17,6 +17,7 @@ def history(pieces, result):
     return " / ".join(["c1 puts ''", *appends, f"c2 gets '{result}'"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rounds", [0, 1, 30])
 @pytest.mark.parametrize("repeated_at", [2, 12])
 def test_an_append_that_took_effect_twice_is_shown(rounds, repeated_at):
@@ -27,6 +28,7 @@ def test_an_append_that_took_effect_twice_is_shown(rounds, repeated_at):
     assert f"(run.log:{14 * rounds + 3})" in text
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("pieces", "result"),
     [(["a1", "a12"], "a12a1"), (["ab", "b", "a"], "abab"), (["a", "b", "a"], "aab")],
@@ -36,6 +38,7 @@ def test_a_piece_that_other_appends_explain_is_not_blamed(pieces, result):
     assert code == VIOLATED and "took effect" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [2, 12])
 @pytest.mark.parametrize(("extra", "expected"), [("", HOLDS), (PIECES[1], VIOLATED)])
 def test_a_value_on_a_line_of_its_own_garbles_no_other_line(size, extra, expected):

@@ -20,6 +20,7 @@ LONG = (f"{LINK} => dht.state", f"{RESULT} => dht.found")
 RING = "a at 12 precedes 40 / b at 40 precedes 77 / c at 77 precedes 12"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("lines", [SHORT, LONG])
 @pytest.mark.parametrize("layout", ["{ring} / {lookup}", "{lookup} / {ring}", "apart"])
 @pytest.mark.parametrize(("owner", "expected"), [(40, HOLDS), (77, UNKNOWN)])
@@ -30,6 +31,7 @@ def test_a_wrong_result_passes_nowhere_in_the_log(lines, layout, owner, expected
     assert verdict(logs, *lines) == expected
 
 
+@pytest.mark.slow
 def test_a_result_that_has_left_is_wrong_once_its_predecessor_knows():
     stale = "a finds 33 on 40"
     repair = "a at 12 precedes 77"
@@ -42,6 +44,7 @@ def test_a_late_line_does_not_bring_a_node_back():
     assert verdict(log, *SHORT, options=DECLARED) == HOLDS
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("second", "expected"), [(1, UNKNOWN), (9, VIOLATED)])
 def test_a_ring_has_as_long_to_settle_as_is_declared(second, expected):
     ring = " / ".join(f"10:00:00.{k}00 {line}" for k, line in enumerate(RING.split(" / ")))
@@ -49,6 +52,7 @@ def test_a_ring_has_as_long_to_settle_as_is_declared(second, expected):
     assert verdict(log, *SHORT, options="--settle 5s --complete") == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prefix", ["", "node", "N-"])
 def test_a_name_stands_for_a_position_but_accuses_nobody(prefix):
     line = "{process} precedes {successor} => successor"
@@ -60,6 +64,7 @@ def test_a_name_stands_for_a_position_but_accuses_nobody(prefix):
     assert "mark the position as {node}" in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "positions", ["0012 1e10 f000", "0x0c 0x28 0xff", "-9 -5 3", f"9 {2**70} {2**159}"]
 )
@@ -78,6 +83,7 @@ def test_a_node_that_another_process_reports_gone_is_not_missed():
     assert verdict(log, *lines, options=DECLARED) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_the_verdicts_survive_conversion():
     (log,) = write(f"{RING} / a finds 33 on 77")
     for target in ("run.parquet", "run.csv", "run.jsonl"):
@@ -89,6 +95,7 @@ def test_the_verdicts_survive_conversion():
 STORE = "{process} keeps {position} => store"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["leave", "crash"])
 @pytest.mark.parametrize(
     ("lines", "expected"),
@@ -104,11 +111,13 @@ def test_a_shutdown_hides_no_mistake(verb, lines, expected):
     assert verdict(log, *SHORT, STORE, f"{{process}} ends => {verb}") == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("line", ["b keeps 33 / d keeps 5", "a at 12 precedes 35 / c keeps 33"])
 def test_a_node_without_states_leaves_the_placement_open(line):
     assert verdict(f"{RING} / {line}", SHORT[0], STORE, options=DECLARED) == UNKNOWN
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("verb", "expected"), [("leave", UNKNOWN), ("crash", HOLDS)])
 def test_only_a_crash_excuses_a_lost_key(verb, expected):
     log = f"{RING} / a keeps 5 / b keeps 33 / b ends / a at 12 precedes 77"

@@ -15,6 +15,7 @@ from tests.inputs.read.descriptions.support import (
 LINES = ("{process} enters {term} => header", "{process} wins => leader")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("log", "expected", "words"),
     [

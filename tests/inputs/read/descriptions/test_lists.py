@@ -20,6 +20,7 @@ WIRE = "{peer}>{owner}={value} => in-flight"
 VAULTS = "vault a kept 30 / vault b kept 30 / vault c kept 30 / wires: "
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("separator", [" ", ",", "; ", " | ", "\t", "), (", " -> ", "，"])
 @pytest.mark.parametrize(
     "item", ["{process}:{term}", "{process} leads {term}", "S{process}={term};"]
@@ -37,6 +38,7 @@ def test_a_list_gives_the_events_of_a_line_for_each_item(item, separator):
         assert column(together, name, line) == column(apart, name, line)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("wires", "expected"),
     [
@@ -52,6 +54,7 @@ def test_a_list_is_read_completely_or_not_at_all(wires, expected):
     assert verdict(f"{VAULTS}b>a=0 / wires: {wires}", VAULT, WIRE) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -80,6 +83,7 @@ def test_each_item_gets_the_columns_of_its_own_line():
     assert column(log, "raft.term", "{process} won => leader term={t}") == [1, 1, 3]
 
 
+@pytest.mark.slow
 def test_a_list_can_be_the_header_of_the_next_line():
     log = "b>a=2 c>a=3 / kept 30 / a>b=5 c>b=0 / kept 30 / a>c=0 b>c=0 / kept "
     lines = (f"{WIRE}; header", "kept {value} => record total=100")
@@ -101,6 +105,7 @@ def two_logs(seconds, clocks):
     return {"in.log": " / ".join(lines[::2]), "out.log": " / ".join(lines[1::2])}
 
 
+@pytest.mark.slow
 def test_the_files_of_a_process_are_merged_by_time_on_request():
     assert verdict(two_logs("1234", "1234"), TICKS, options=MERGED) == HOLDS
     assert verdict(two_logs("1234", "1324"), TICKS, options=MERGED) == VIOLATED
@@ -123,6 +128,7 @@ VOTES = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "field", "verb", "right", "wrong"),
     [

@@ -33,6 +33,7 @@ def correct_log(seed):
             yield f"{client} frees {lock}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("client", ["{process}", "{holder}"])
 @pytest.mark.parametrize("size", [1, 2, 3])
 def test_no_subset_of_the_templates_accuses_a_correct_lock(client, size):

@@ -58,7 +58,7 @@ def judge_prose(outcome, seen):
     return verdict(" / ".join(lines))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("judge", [judge_described, judge_table, judge_mapped, judge_prose])
 def test_every_reader_takes_a_negated_error_for_a_success(judge):
     assert judge("ok", seen=1) == judge("NO_ERROR", seen=1) == VIOLATED
@@ -76,7 +76,7 @@ LIKE_TIMES = [
 ]  # fmt: skip
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", ["{process} VERB {value}", "{value} VERB by {process}"])
 @pytest.mark.parametrize("numbers", [(2, 5), (5, 2)])
 @pytest.mark.parametrize("spelling", LIKE_TIMES)
@@ -119,12 +119,13 @@ ENDINGS = {
 }
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("ending", "expected"), ENDINGS.values(), ids=ENDINGS)
 def test_an_announcement_is_not_a_grant(ending, expected):
     assert verdict(f"{TURNS} / {ending}", *LOCK) == expected
 
 
+@pytest.mark.slow
 def test_announcements_are_found_in_the_file_of_each_process():
     logs = {
         "a.log": "10:00:01 Acquire L / 10:00:02 Acquired L / 10:00:04 Released L",
@@ -135,11 +136,13 @@ def test_announcements_are_found_in_the_file_of_each_process():
     assert code == HOLDS and "may matter" not in output
 
 
+@pytest.mark.slow
 def test_a_near_miss_that_precedes_few_matches_may_be_a_grant():
     log = "a Acquired L / b Acquire L / a Released L / b Acquired L / b Released L"
     assert verdict(log, *LOCK) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_an_announced_release_may_explain_an_early_grant():
     log = "a Acquired L / a Release L / b Acquired L / a Released L / b Release L / b Released L"
     assert verdict(log, *LOCK, options="--check lock.mutual-exclusion") == UNKNOWN

@@ -25,7 +25,7 @@ def overwrite(first, second, seen):
     return f"a put red: {first} / a put blue: {second} / b got {seen}"
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "second", "if_unseen", "if_seen"), [
     ("OK", "NotLeader", UNKNOWN, HOLDS),
     ("true", "false", HOLDS, UNKNOWN),
@@ -48,7 +48,7 @@ def test_the_outcome_of_a_write(first, second, if_unseen, if_seen):
     assert verdict(overwrite(first, second, "blue"), PUT, GET) == if_seen
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("name", "first", "second", "right"), [
     ("result", "OK", "timeout", HOLDS),
     ("result", "no error", "no error", VIOLATED),
@@ -66,12 +66,14 @@ def test_a_like_name_is_the_outcome_unless_it_holds_data(name, first, second, ri
     assert verdict(log, *(line.replace("outcome", name) for line in IN_TWO_LINES)) == right
 
 
+@pytest.mark.slow
 def test_the_result_of_a_swap_is_checked_unless_it_is_an_error():
     lines = (PUT, GET, "{process} swap {old} {value} {result} => cas took=0")
     assert verdict("a put 1: OK / a swap 1 2 false / b got 1", *lines) == VIOLATED
     assert verdict("a put 1: OK / a swap 1 2 timeout / b got 1", *lines) == HOLDS
 
 
+@pytest.mark.slow
 def test_a_read_in_any_file_confirms_a_word_unless_the_write_was_retried():
     logs = {
         "a.log": "10:00:01 a put 1: noted / 10:00:05 a put 3: noted",
@@ -83,6 +85,7 @@ def test_a_read_in_any_file_confirms_a_word_unless_the_write_was_retried():
     assert verdict(logs, PUT, GET) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_only_the_certain_violation_is_shown_even_after_converting():
     log = overwrite("OK", "NotLeader", "red") + " / a put 1: OK / a put 2: OK / b got 1"
     direct = analyze(log, PUT, GET)
@@ -94,7 +97,7 @@ def test_only_the_certain_violation_is_shown_even_after_converting():
         assert '"NotLeader" and "OK" mean success' in output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("word", ["NotLeader", "moved to [n2], sorry", "it's $gone; => x", "-1"])
 def test_the_advice_states_each_reading(word):
     log = overwrite("OK", word, "red")
@@ -103,12 +106,13 @@ def test_the_advice_states_each_reading(word):
     assert verdict(log, PUT, GET, line.replace("info_if", "ok_if")) == VIOLATED
 
 
+@pytest.mark.slow
 def test_a_verb_can_overrule_the_meaning_of_any_word():
     log = overwrite("OK", "ErrWrongLeader", "blue")
     assert verdict(log, f"{PUT} fail_if=busy,errwrong*", GET) == VIOLATED
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("response", "right"), [
     ('"": ErrNoKey', VIOLATED),
     ('"": false', UNKNOWN),
@@ -130,6 +134,7 @@ def test_a_filler_may_be_the_declared_initial_value():
     assert verdict(log, PUT, GET_OR_NOT, options="--model register:initial=0") != VIOLATED
 
 
+@pytest.mark.slow
 def test_an_error_beside_a_stated_nil_may_be_the_missing_key():
     lines = (PUT, "{process} got nothing: {outcome} => read took=0 value=nil", GET)
     assert verdict("a put 1: OK / b got 1 / b got nothing: GET_ERROR", *lines) == UNKNOWN
@@ -146,7 +151,7 @@ def test_only_a_successful_attempt_takes_a_lock(word, right):
     assert verdict(log, *lines) == right
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("word", "right"), [("false", UNKNOWN), ("fail", VIOLATED), ("OK", HOLDS)])
 def test_the_outcome_of_a_transaction(word, right):
     log = f"a begin / a put 1: OK / a commit {word} / b begin / b got 1 / b commit OK"
@@ -154,12 +159,14 @@ def test_the_outcome_of_a_transaction(word, right):
     assert verdict(log, PUT, GET, *bounds) == right
 
 
+@pytest.mark.slow
 def test_a_jepsen_history_does_not_turn_a_doubt_into_a_failure():
     assert verdict(overwrite("true", "false", "blue"), PUT, GET) == UNKNOWN
     command("convert", "run.log", "--line", PUT, "--line", GET, "-o", "run.edn")
     assert ":type :info" in Path("run.edn").read_text()
 
 
+@pytest.mark.slow
 def test_a_key_may_be_missing_before_its_first_append():
     lines = ("{process} adds {value} => append took=0", GET_OR_NOT)
     assert verdict('a got "": ErrNoKey / a adds p / a got p: OK', *lines) == HOLDS

@@ -28,6 +28,7 @@ def vow_and_take(promised, accepted):
     return f"b vows {promised} / a vows {promised} / a takes tea under {accepted}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("low", "high"),
     [
@@ -50,17 +51,20 @@ def test_ballots_are_ordered_and_shown_as_written(low, high):
     assert BROKEN.format(high, low) in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("promised", "accepted"), [("1.n10", "1.n9"), ("1.8", "1")])
 def test_an_unclear_order_accuses_nobody(promised, accepted):
     assert verdict(vow_and_take(promised, accepted), PROMISE, ACCEPT) == UNKNOWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ballot", ["(1, 2, 3)", "1.2.3", "ann.1", "None", "-1.-1"])
 def test_what_is_not_a_ballot_never_passes(ballot):
     log = vow_and_take("1.1", "1.1") + f" / b takes tea under {ballot}"
     assert verdict(log, PROMISE, ACCEPT) in (ERROR, UNKNOWN)
 
 
+@pytest.mark.slow
 def test_whole_numbers_stay_numbers():
     assert column("a vows 07 / b vows (8) / c vows 9.0", "paxos.ballot", PROMISE) == [7, 8, 9]
     assert column("a vows 7", "paxos.ballot", "{process} vows {n} => promise ballot={n}+1") == [8]
@@ -68,6 +72,7 @@ def test_whole_numbers_stay_numbers():
     assert result.violations[0].facts["ballot"] == 4
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", ["out.parquet", "out.jsonl", "out.csv"])
 def test_pairs_survive_conversion(name):
     write(vow_and_take("1.10", "1.9"))
@@ -101,6 +106,7 @@ def test_tables_can_hold_pairs(high, low, kind, reader):
     assert BROKEN.format(high, low) in output
 
 
+@pytest.mark.slow
 def test_a_missing_instance_causes_no_violation():
     log = "a knows tea / b knows tea / a knows jam / b knows jam"
     assert verdict(log, LEARN) == UNKNOWN
@@ -109,6 +115,7 @@ def test_a_missing_instance_causes_no_violation():
     assert verdict("a knows tea / b knows jam", LEARN) == VIOLATED
 
 
+@pytest.mark.slow
 def test_slots_that_no_template_marks_cause_no_violation():
     code, output = analyze("a knows tea in slot 1 / b knows jam in slot 2", LEARN)
     assert code == UNKNOWN
@@ -118,6 +125,7 @@ def test_slots_that_no_template_marks_cause_no_violation():
     assert verdict("a vows 5 / a vows 4", PROMISE, "* => instance=1") == VIOLATED
 
 
+@pytest.mark.slow
 def test_a_promise_without_an_instance_may_be_for_one():
     log = vow_and_take(5, 4)
     accept = ACCEPT + " instance=7"
@@ -125,6 +133,7 @@ def test_a_promise_without_an_instance_may_be_for_one():
     assert verdict(log, PROMISE.replace("promise", "paxos.promise"), accept) == VIOLATED
 
 
+@pytest.mark.slow
 def test_proposers_may_race_for_a_ballot_that_is_promised_once():
     prepare = "{process} opens {ballot} => prepare"
     log = "p opens 1 / q opens 1 / a vows 1 / b vows 1 / a knows tea / b knows tea"
@@ -136,6 +145,7 @@ def test_proposers_may_race_for_a_ballot_that_is_promised_once():
     assert verdict(log + " / b vows 1", prepare, PROMISE, LEARN) == VIOLATED
 
 
+@pytest.mark.slow
 def test_only_a_proposer_that_may_be_an_acceptor_has_a_silent_vote():
     lines = ["{process} opens {ballot} => prepare", PROMISE, ACCEPT, LEARN, ACCEPTORS]
     rest = " opens 1 / a vows 1 / a takes tea under 1 / a knows tea"
@@ -144,6 +154,7 @@ def test_only_a_proposer_that_may_be_an_acceptor_has_a_silent_vote():
     assert verdict("p" + rest, *lines) == UNKNOWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", ["b opens 1", "c vows 1"])
 def test_a_proposer_that_prints_its_promise_has_no_silent_acceptance(start):
     lines = ["{process} opens {ballot} => prepare?", PROMISE, ACCEPT, LEARN, ACCEPTORS]
@@ -158,6 +169,7 @@ def test_acceptances_need_no_values():
     assert verdict(log, PROMISE, ACCEPT.replace("{value}", "{}"), LEARN) == HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["accept", "paxos.accepted"])
 def test_a_second_chosen_value_is_proven_once_the_acceptors_are_named(verb):
     log = "a takes x under 1.1 / b takes x under 1.1 / b takes y under 2.3 / c takes y under 2.3"
@@ -168,12 +180,14 @@ def test_a_second_chosen_value_is_proven_once_the_acceptors_are_named(verb):
     assert verdict(log, accept, ACCEPTORS) == VIOLATED
 
 
+@pytest.mark.slow
 def test_a_value_that_nobody_accepted_never_passes():
     log = "a takes x under 1 / b takes x under 1 / c takes x under 1 / a knows y / b knows y"
     assert verdict(log, ACCEPT, LEARN) == UNKNOWN
     assert verdict(log, ACCEPT, LEARN, ACCEPTORS) == VIOLATED
 
 
+@pytest.mark.slow
 def test_a_lone_acceptor_is_a_majority_only_if_it_is_declared_to_be():
     log = "a takes x under 1 / b knows x / c knows x"
     assert verdict(log, ACCEPT, LEARN) == UNKNOWN

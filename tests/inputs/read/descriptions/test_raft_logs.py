@@ -42,6 +42,7 @@ def both_apply(*steps):
     return " / ".join([TWO, *(f"{server} applies {step}" for server in "ab" for step in steps)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["plain", "from 0", "groups from 0"])
 @pytest.mark.parametrize(
     ("log", "expected", "says"),
@@ -75,6 +76,7 @@ def test_the_verdict_on_a_complete_log(log, expected, says, form):
     assert says.format(one=first, two=first + 1) in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "sequel", ["a stores #2 2 z", "c leads 3", "b applies #2 z / a applies #2 y"]
 )
@@ -86,34 +88,40 @@ def test_a_stale_commit_is_the_cause_of_what_follows(sequel):
     assert "a committed its stale entry 2" in result.violations[0].summary
 
 
+@pytest.mark.slow
 def test_one_stale_commit_among_many_casts_no_doubt_on_the_template():
     log = STALE + " / c commits #2" * 10 + " / c applies #1 x"
     assert "template may be wrong" not in judge(log, "--complete")[1]
 
 
+@pytest.mark.slow
 def test_a_stale_commit_is_only_suspected_until_its_command_is_applied():
     assert judge(STALE)[0] == UNKNOWN
     log = f"{STALE} / b applies #2 z / a applies #2 y"
     assert "a consequence of raft.state-machine-safety" in judge(log)[1]
 
 
+@pytest.mark.slow
 def test_a_placeholder_is_no_entry():
     code, output = judge(f"a stores #0 0 nil / b stores #0 0 nil / {TWO}", "--complete -v")
     assert code == HOLDS
     assert "are compared" not in output
 
 
+@pytest.mark.slow
 def test_a_commit_index_may_start_at_0_although_entries_do():
     log = from_zero(LOST.replace(" / a commits #1", ""))
     assert judge(f"a commits #0 / b commits #0 / {log}", "--complete")[0] == HOLDS
 
 
+@pytest.mark.slow
 def test_a_converted_log_keeps_its_own_numbers():
     options = [word for line in templates(LOST) for word in ("--line", line)]
     command("convert", *write(from_zero(LOST)), "-o", "run.parquet", *options)
     assert "lacks entry 0 of term 1" in command("analyze", "run.parquet", "--complete")[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("log", "expected"),
     [
@@ -164,6 +172,7 @@ def test_an_observed_commit_beyond_the_log_neither_passes_nor_hides_other_faults
     assert checks["commit-quorum"].violations
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("commit", [2, 3])
 def test_an_observed_commit_is_stale_unless_it_is_beyond_the_log(commit):
     checks = observe(

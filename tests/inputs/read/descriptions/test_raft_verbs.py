@@ -44,6 +44,7 @@ def judge(log, **options):
     return tracekit.analyze(*write(log), lines=templates(log), **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "log",
     [
@@ -79,6 +80,7 @@ def test_correct_habits_pass_even_if_the_log_is_complete(log):
     assert not any(check.violations for check in result.checks)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("log", "check"),
     [
@@ -98,6 +100,7 @@ def test_a_violation_that_no_other_line_could_explain_stands(log, check):
     assert judge(log).violations[0].check == f"raft.{check}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("log", "check"),
     [
@@ -116,6 +119,7 @@ def test_any_other_is_suspected_until_the_log_is_declared_complete(log, check):
     assert judge(log, complete=True)[f"raft.{check}"].violations
 
 
+@pytest.mark.slow
 def test_a_rule_does_not_hold_on_the_leaders_entries_alone():
     log = "b follows 1 / a leads 1 / a proposes 1 / a commits 1 / b leads 2 / b proposes 2"
     code, output = analyze(log, *templates(log))
@@ -132,6 +136,7 @@ def test_a_symptom_names_the_lines_to_describe_next():
     assert "a follower stores" not in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nobody", ["-1", "S-1", "nil", "<nil>", "None", "null", '""', "[]", ""])
 def test_a_word_for_nobody_is_no_vote(nobody):
     line = "{process} T{term} votedFor={candidate} => vote"
@@ -159,24 +164,28 @@ def test_the_servers_term_is_not_taken_for_that_of_a_stored_entry(lines, terms):
     assert list(*column("now=5 of=2 at=1", "raft.entry_terms", *lines)) == terms
 
 
+@pytest.mark.slow
 def test_zero_may_be_nobody_if_servers_count_from_one():
     log = "n1 stands 1 / n2 votes 0 1 / n2 votes 1 1 / n3 stands 1"
     assert judge(log).exit_code == UNKNOWN
     assert judge(f"{log} / n2 votes 3 1").exit_code == VIOLATED
 
 
+@pytest.mark.slow
 def test_a_candidacy_just_before_a_restart_may_not_have_been_saved():
     log = "a stands 2 / a restarts / b stands 2 / a votes b 2"
     assert judge(log).exit_code == UNKNOWN
     assert judge(f"{log} / c votes a 2").exit_code == VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("term", "expected"), [(12, UNKNOWN), (5, VIOLATED)])
 def test_a_server_of_the_previous_test_may_still_print(term, expected):
     log = f"test / a stands 11 / a leads 11 / test / a stands {term} / a stands 1 / b leads 1"
     assert verdict(log, "test => new-run", *templates(log)) == expected
 
 
+@pytest.mark.slow
 def test_the_tester_may_log_crashes_in_its_own_file():
     logs = {
         "n1.log": "10:00:01 leads 1 / 10:00:04 leads 3",
@@ -195,6 +204,7 @@ def test_the_tester_disconnects_a_server():
     assert column(log, "fault.process", *lines) == [None, "S1", None]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stored", ["run.parquet", "run.jsonl"])
 def test_a_converted_run_has_the_same_findings(stored):
     log = f"{TWO} / b cuts 2 / b rejects a no match"
@@ -204,6 +214,7 @@ def test_a_converted_run_has_the_same_findings(stored):
     assert violation.summary == judge(log).violations[0].summary
 
 
+@pytest.mark.slow
 def test_storing_an_entry_of_a_snapshot_again_removes_nothing():
     committed = f"{TWO} / a commits 2 / b commits 2"
     again = judge(f"{committed} / b installs 2 / b stores 1 1", complete=True)
@@ -212,6 +223,7 @@ def test_storing_an_entry_of_a_snapshot_again_removes_nothing():
     assert another["raft.commit-stability"].verdict == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("again", "expected"), [("x", HOLDS), ("z", VIOLATED)])
 def test_an_entry_of_a_snapshot_keeps_its_command(again, expected):
     stored = "a leads 1 / a proposes 1 / b has 1 1 x / a proposes 2 / b has 2 1 y"

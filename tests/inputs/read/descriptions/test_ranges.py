@@ -60,6 +60,7 @@ def test_other_fields_keep_such_text(text):
     assert column("n1 ran 1 2", "smr.command", line) == [text.format(a=1, b=2)]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("ranges", "expected"),
     [
@@ -78,6 +79,7 @@ def test_ranges_must_follow_each_other(ranges, expected):
     assert verdict(log, RANGE, options="--complete") == expected
 
 
+@pytest.mark.slow
 def test_ranges_without_commands_prove_no_agreement():
     log = "a ran 1 to 2 / b ran 1 to 2"
     assert verdict(log, RANGE, options="--check smr.slot-agreement") == UNKNOWN
@@ -90,6 +92,7 @@ def test_a_range_of_entries_is_one_entry_for_each_index():
     assert column(log, "raft.log_from", line) == [1, 2, 5, 6, 7]
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("ends", "meaning", "message"),
     [
@@ -107,6 +110,7 @@ def test_a_senseless_calculation_is_explained(ends, meaning, message):
     assert code == ERROR and message in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line", LISTS)
 @pytest.mark.parametrize("separator", [", ", " "])
 def test_batching_neither_accuses_nor_hides_a_wrong_command(line, separator):
@@ -120,6 +124,7 @@ def test_batching_neither_accuses_nor_hides_a_wrong_command(line, separator):
             assert faulty == VIOLATED or (faulty == UNKNOWN and bounds != own)
 
 
+@pytest.mark.slow
 def test_a_line_that_tells_only_progress_is_asked_for_its_range():
     log = "a applied 1 / a applied 2 / a applied 3 / b applied 1 / b applied 3"
     line = "{process} applied {index} => apply command=unknown"
@@ -128,6 +133,7 @@ def test_a_line_that_tells_only_progress_is_asked_for_its_range():
     assert verdict(log, line + " index={index}..{index}", options="--complete") == VIOLATED
 
 
+@pytest.mark.slow
 def test_digests_of_batches_are_compared_only_from_the_same_start():
     line = "{process} ran through {index}: {command} => apply"
     log = "a ran through 2: p / b ran through {}: {} / {} a ran through 5: r / b ran through 5: s"
@@ -142,6 +148,7 @@ def test_a_command_that_looks_like_a_list_can_be_skipped():
     assert verdict(log, APPLY, options="--complete") == VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shift", [0, -1])
 @pytest.mark.parametrize(
     ("steps", "expected"),
@@ -178,6 +185,7 @@ LONG_RUNS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LONG_RUNS)
 def test_parts_and_following_do_not_contradict_the_whole(name, monkeypatch):
     *logs, line = LONG_RUNS[name]
@@ -190,6 +198,7 @@ def test_parts_and_following_do_not_contradict_the_whole(name, monkeypatch):
     assert verdict(log, line, options="--complete") in (whole, UNKNOWN)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("command", "expected"), [("x", HOLDS), ("y", VIOLATED)])
 def test_the_term_of_a_header_has_no_bearing_on_commands(command, expected):
     log = f"a enters 1 / a wins / a applies x at 1 / b applies {command} at 1"

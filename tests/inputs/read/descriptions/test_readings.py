@@ -21,7 +21,7 @@ LOCKS = ("{process} takes {lock} => grant", "{process} frees {lock} => release")
 HINT = "the template may be wrong"
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("written", "read"), [
     ("milk,{}", "milk,{}"),
     ("milk and {}, saved on n1", "milk and {}, served by n2"),
@@ -37,7 +37,7 @@ def test_a_tail_that_a_read_in_another_file_repeats_is_part_of_the_value(written
         assert verdict(logs, *STORE) == right
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("remark", [" took {} ms", ", node=n{}", " ({}ms)", " OK"])
 def test_remarks_that_repeat_by_chance_cost_no_verdict(remark):
     choose = random.Random(1).randrange
@@ -56,6 +56,7 @@ def test_the_name_of_a_server_after_a_number_costs_no_verdict(values, word):
     assert verdict(log, *STORE) == HOLDS
 
 
+@pytest.mark.slow
 def test_each_way_to_state_where_a_value_ends_decides():
     log = "a put tea / b got tea / a put milk,eggs / a put milk,rice / b got milk,eggs"
     assert "{value}{...}" in analyze(log, *STORE)[1]
@@ -67,6 +68,7 @@ def test_a_remark_after_some_numbers_costs_no_verdict():
     assert verdict("a put 5 / a put 6 / a put 5 (retry) / b got 5", *STORE) == HOLDS
 
 
+@pytest.mark.slow
 def test_a_few_longer_values_are_noticed_at_the_end_of_a_long_log():
     start = "".join(f"a put {k} / b got {k} / " for k in range(1500))
     assert verdict(f"{start}a put 7,8 / a put 7,9 / b got 7,8", *STORE) == UNKNOWN
@@ -77,12 +79,13 @@ def test_a_value_that_only_one_template_cuts_is_not_accused():
     assert verdict("a put 80 / a put 80 81 / b got 80 81 OK", whole, STORE[1]) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_doubt_follows_a_placeholder_into_a_setting():
     line = "{process} did {index} {op} => apply command={op}"
     assert verdict("a did 1 set x / b did 1 set y", line) == UNKNOWN
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "second", "right"), [
     ("printer 4", "printer 9", UNKNOWN),
     ("db on host1", "db on host2", VIOLATED),
@@ -116,7 +119,7 @@ def test_a_rare_line_that_begins_like_a_template_is_shown_first():
     assert "FAILED" in output.split("not matched:")[1]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("step", "lines", "as_read"), [
     ("a put {k} / b got #9{k} {k}", (STORE[0], "{process} got #{value} => read took=0"), "value=91"),
     ("a leads term {k} / b follows in {k}", (LEADER, "{process} follows in {term} => leader"), "term=1"),
@@ -130,6 +133,7 @@ def test_a_rule_that_fails_everywhere_points_to_the_template(step, lines, as_rea
     assert as_read in output.partition(HINT)[2].partition("READ")[0]
 
 
+@pytest.mark.slow
 def test_a_rare_violation_or_a_short_log_does_not_point_to_the_template():
     for terms in (1, 20):
         log = "".join(f"a leads term {k} / " for k in range(1, terms + 1)) + "b leads term 1"

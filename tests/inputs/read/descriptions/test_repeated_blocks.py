@@ -63,7 +63,7 @@ PRINTED = {
 }
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FLUSHED)
 def test_a_flushed_block_is_doubted_and_can_be_dropped(name):
     logs, lines = FLUSHED[name]
@@ -71,7 +71,7 @@ def test_a_flushed_block_is_doubted_and_can_be_dropped(name):
     assert verdict(logs, *lines, options="--complete --repeats drop") == 0
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", PRINTED)
 def test_what_a_program_repeats_keeps_its_verdict(name):
     log, lines, expected = PRINTED[name]
@@ -79,7 +79,7 @@ def test_what_a_program_repeats_keeps_its_verdict(name):
         assert verdict(" / ".join(log), *lines, options=options) == expected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("repeats", "expected"), [(None, 3), ("keep", 1), ("drop", 0)])
 def test_the_doubt_survives_converting_and_following(repeats, expected):
     (name,) = write(flushed(TICKS))
@@ -92,6 +92,7 @@ def test_the_doubt_survives_converting_and_following(repeats, expected):
     assert result.exit_code == (1 if repeats == "keep" else 3)
 
 
+@pytest.mark.slow
 def test_a_drafted_log_of_vectors_is_not_accused_of_a_repeated_block():
     lines = []
     for k in range(1, 13):

@@ -62,6 +62,7 @@ def all_do(text):
 X1, Y1, X2 = map(all_do, ("applies x 1", "applies y 1", "applies x 2"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verbose", [False, True])
 @pytest.mark.parametrize(
     ("tests", "runs", "expected"),
@@ -99,12 +100,14 @@ def test_only_a_fresh_start_splits(tests, runs, expected, verbose):
     assert len(tracekit.read_traces("run.log", lines=templates(log))) == runs
 
 
+@pytest.mark.slow
 def test_servers_stop_and_start_before_the_next_banner():
     log = f"{output('S0 leads 4')} / {all_do('follows 4')} / {all_do('follows 0')}"
     log += f" / {output('S1 leads 1')}"
     assert verdict(log, *templates(log)) == HOLDS
 
 
+@pytest.mark.slow
 def test_a_test_may_elect_its_leader_before_its_banner():
     log = f"{output('S0 leads 3')} / {all_do('follows 3')} / S1 leads 2 / {output('S2 leads 3')}"
     assert verdict(log, *templates(log)) == HOLDS
@@ -124,6 +127,7 @@ def test_a_run_has_only_its_own_lines():
     assert numbers.tolist() == [7]
 
 
+@pytest.mark.slow
 def test_join_and_new_run_overrule():
     log = output("S0 leads 1 | S1 leads 1")
     assert verdict(log, LINES["leads"], options="--join") == VIOLATED
@@ -140,16 +144,19 @@ def test_each_test_counts_its_own_lines():
     assert second.columns["smr.index"].at(1) == 1
 
 
+@pytest.mark.slow
 def test_the_tests_of_different_files_are_not_compared():
     logs = {"a.log": output("S0 leads 1 | S1 leads 1"), "b.log": output("S1 leads 1 | S2 leads 1")}
     assert verdict(logs, LINES["leads"]) == HOLDS
 
 
+@pytest.mark.slow
 def test_the_outputs_of_single_servers_do_not_pass_apart():
     logs = {f"{one}.log": output(f"{one} leads 2 | {one} leads 1") for one in SERVERS}
     assert verdict(logs, LINES["leads"]) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_failed_test_comes_first_and_is_not_a_success():
     log = output("S0 leads 1 / early words | S1 leads 1", failed=2)
     options = "--format json=out.json --report out.html"

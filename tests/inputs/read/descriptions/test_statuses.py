@@ -25,7 +25,7 @@ def overwrite(first, second, seen="red"):
     return timed(f"a put red is={first} / a put blue is={second} / a got {seen}")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "second", "if_stale"), [
     ("queued", "pending", UNKNOWN),
     ("617", "415", UNKNOWN),

@@ -89,6 +89,7 @@ def test_a_long_log_is_cut_like_a_short_one(template):
     assert exact.extract(long)[: len(texts)].to_pylist() == exact.extract(texts).to_pylist()
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "text", ["n1 leads term 5.", "n1 leads term 5:now", "[n1] leads term [5]", "'n1' leads term 05"]
 )
@@ -97,7 +98,7 @@ def test_numbers_and_names_lose_their_punctuation(text):
     assert column(text, "process", LEADER) == ["n1"]
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("text", [
     '{"who": "n1", "msg": "won", "t": 3}',
     '10:00:00 INFO won {"who": "n1", "t": 3}',
@@ -147,7 +148,7 @@ def test_a_placeholder_that_is_not_a_field_gets_no_meaning_from_its_name():
     ]
 
 
-@pytest.mark.sweep(quick=6)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("first", "second"), [
     ("2026-03-04T10:00:00Z", "2026-03-04T10:00:01.5Z"),
     ("[2026-03-04 10:00:00,000]", "[2026-03-04 10:00:01,500]"),

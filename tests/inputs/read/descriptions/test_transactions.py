@@ -67,7 +67,7 @@ def is_serial(transactions):
     return True
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("style", STYLES)
 def test_a_transcript_is_serializable_exactly_if_some_order_explains_it(style):
     begin, end, call = STYLES[style]
@@ -87,7 +87,7 @@ def test_a_transcript_is_serializable_exactly_if_some_order_explains_it(style):
     assert verdicts == {HOLDS, VIOLATED}
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("ending", "right"), [
     ("b commit", VIOLATED),
     ("b abort", HOLDS),
@@ -99,17 +99,19 @@ def test_only_a_transaction_that_may_have_committed_counts(ending, right):
     assert verdict(f"{LOST_UPDATE} / {ending}", *LINES, options=SERIALIZABLE) == right
 
 
+@pytest.mark.slow
 def test_transactions_that_never_end_do_not_pass():
     assert verdict(LOST_UPDATE.removesuffix(" / a commit"), *LINES) == UNKNOWN
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("outcome", "right"), [("ok", VIOLATED), ("fail", HOLDS), ("info", HOLDS)])
 def test_a_commit_may_fail_or_time_out(outcome, right):
     line = "{process} ends {outcome} => txn-commit"
     assert verdict(f"{LOST_UPDATE} / b ends {outcome}", *LINES, line) == right
 
 
+@pytest.mark.slow
 def test_a_statement_may_be_a_call_with_a_response():
     log = LOST_UPDATE.replace(
         "a get x nil / b get x nil", "a asks / b asks / a saw nil / b saw nil"
@@ -119,7 +121,7 @@ def test_a_statement_may_be_a_call_with_a_response():
     assert verdict(f"{log} / b abort", *lines) == HOLDS
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("took", "right"), [("5ms", VIOLATED), ("2500ms", HOLDS)])
 def test_a_transaction_starts_when_its_first_call_does(took, right):
     logs = {
@@ -135,6 +137,7 @@ def test_a_call_that_no_transaction_can_have_is_an_error():
     assert "run.log:2 a pops 1" in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("txn", ["{txn}", "{TXN}", "{transaction_id}"])
 def test_without_the_verbs_a_txn_matters_only_if_calls_share_it(txn):
     lines = (txn + " put {value} => write", txn + " get {value} => read")

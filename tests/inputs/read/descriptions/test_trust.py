@@ -23,7 +23,7 @@ VOTE = "{process} voted for {candidate} ... term {term} => vote"
 WON = "won {term} => leader"
 
 
-@pytest.mark.sweep(quick=8)
+@pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize(("log", "lines", "phrases"), [
     ("a", ["a leads"], ["TK211", "TEMPLATE => VERB"]),
     ("a", ["a => leeder"], ["unknown verb `leeder`", "did you mean leader"]),
@@ -58,7 +58,7 @@ def test_a_mistake_is_an_error_that_says_what_to_do(log, lines, phrases):
     assert [phrase for phrase in phrases if phrase not in output] == []
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("line", [
     "n2 LEADS term 1", "n2 leads term", "leads term 1", "n2 leads term -", "n3 leads term 2 and n2 leads term 1",
     "n3 leads term 2n2 leads term 1", "n2 ｌｅａｄｓ term 1",
@@ -70,10 +70,12 @@ def test_a_line_that_nearly_matches_or_matches_twice_blocks_a_pass(line):
     assert "=> ignore" in output
 
 
+@pytest.mark.slow
 def test_a_near_match_counts_in_a_file_without_events():
     assert verdict({"a.log": "won 1", "b.log": "WON 1"}, WON) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_near_match_does_not_hide_a_certain_violation():
     assert verdict("a leads term 1 / b leads term 1 / c LEADS term 2", LEADER) == VIOLATED
 
@@ -88,6 +90,7 @@ def test_a_pass_shows_how_lines_were_understood_and_which_are_similar():
     assert "listening" not in output
 
 
+@pytest.mark.slow
 def test_much_chatter_hides_no_line():
     chatter = " / ".join(["heartbeat"] * 70_000)
     code, output = analyze(f"n1 leads term 1 / {chatter} / n2 LEADS term 1 / n3 led term 1", LEADER)
@@ -96,6 +99,7 @@ def test_much_chatter_hides_no_line():
     assert "not matched: run.log:70003" in output
 
 
+@pytest.mark.slow
 def test_the_json_result_lists_the_templates():
     output = analyze("n1 leads term 1", LEADER, options="--format json")[1]
     schema = Path(tracekit.__file__).with_name("result.schema.json")
@@ -103,17 +107,20 @@ def test_the_json_result_lists_the_templates():
     assert f'"line": {json.dumps(LEADER)}, "count": 1, "place": "run.log:1"' in output
 
 
+@pytest.mark.slow
 def test_a_forgotten_process_blocks_a_pass():
     code, output = analyze("n1 won 1 / n2 won 1", "{node} won {term} => leader")
     assert code == UNKNOWN
     assert "mark {process}" in output
 
 
+@pytest.mark.slow
 def test_a_process_that_is_the_same_word_in_every_line_blocks_a_pass():
     assert verdict("n1 now leads term 1 / n2 now leads term 1", LEADER) == UNKNOWN
     assert verdict("n1 leads term 1 / n1 leads term 2", LEADER) == HOLDS
 
 
+@pytest.mark.slow
 def test_a_command_that_is_cut_short_blocks_a_pass():
     line = "{process} applies {index} {command} => apply"
     code, output = analyze("a applies 1 set x=1 / b applies 1 set x=2", line)
@@ -122,7 +129,7 @@ def test_a_command_that_is_cut_short_blocks_a_pass():
     assert verdict("a applies 1 set x=1 / b applies 1 set x=1", line) == HOLDS
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("names", "expected"), [(("0-run7", "1-run7"), VIOLATED), (("ann", "bob"), UNKNOWN)]
 )
@@ -136,6 +143,7 @@ def test_peers_that_name_no_process_do_not_hide_a_wrong_clock(names, expected):
     assert verdict(logs, *lines, options="--complete") == expected
 
 
+@pytest.mark.slow
 def test_transactions_without_ids_can_be_counted():
     logs = dict.fromkeys(("a.log", "b.log"), "begin / commit / begin / abort")
     lines = ("commit => committed", "abort => aborted")
@@ -149,6 +157,7 @@ def test_a_description_that_checks_nothing_names_the_missing_verbs():
     assert "`send-marker`" in output
 
 
+@pytest.mark.slow
 def test_one_kind_of_decision_passes_only_if_everyone_has_it():
     line = "{process} commits {txn} => committed"
     assert verdict("a commits t1 / b commits t1", line) == HOLDS
@@ -169,6 +178,7 @@ def test_optional_templates_that_match_nothing_prove_nothing():
     assert verdict("hello", f"{LEADER}?") == UNKNOWN
 
 
+@pytest.mark.slow
 def test_calls_whose_responses_are_not_described_do_not_pass():
     lines = (
         "{process} put {value} => call f=write",
@@ -178,12 +188,13 @@ def test_calls_whose_responses_are_not_described_do_not_pass():
     assert verdict("a put 1 / a done / b get / b got 7", *lines) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_last_line_that_may_be_torn_does_not_pass():
     Path("run.log").write_text("a leads term 1\na leads term 11\nb leads term 1")
     assert command("analyze", "run.log", "--line", LEADER)[0] != HOLDS
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("names", [
     ("a.log", "b.log"), ("a/dump.txt", "b/dump.txt"), ("a/logs/out", "b/logs/out"), ("10.0.0.1.log", "10.0.0.2.log"),
     ("raft.log.1", "raft.log.2"), ("out.1", "out.2"),
@@ -192,6 +203,7 @@ def test_each_file_is_a_process(names):
     assert verdict(dict.fromkeys(names, "won 1"), WON) == VIOLATED
 
 
+@pytest.mark.slow
 def test_places_tell_files_of_one_name_apart():
     assert (
         "may matter: b/out.log:1" in analyze({"a/out.log": "won 1", "b/out.log": "WON 1"}, WON)[1]
@@ -199,6 +211,7 @@ def test_places_tell_files_of_one_name_apart():
     assert "b/out.log:1 won it" in analyze({"a/out.log": "won 1", "b/out.log": "won it"}, WON)[1]
 
 
+@pytest.mark.slow
 def test_the_files_of_a_rotated_log_are_one_process():
     logs = {"a.log.1": "10:00:00 won 1", "a.log": "10:00:05 won 3", "b.log": "10:00:02 won 2"}
     code, output = analyze(logs, WON)
@@ -206,6 +219,7 @@ def test_the_files_of_a_rotated_log_are_one_process():
     assert "2 processes" in output
 
 
+@pytest.mark.slow
 def test_each_container_is_a_process():
     assert verdict("db-1  | up / db-2  | up / db-1  | won 1 / db-2  | won 1", WON) == VIOLATED
 
@@ -234,6 +248,7 @@ def test_folders_that_may_be_servers_do_not_pass_apart(path, expected):
     assert verdict(logs, WON, options="--join") == VIOLATED
 
 
+@pytest.mark.slow
 def test_a_folder_for_each_server_may_have_other_files():
     write(
         {
@@ -246,6 +261,7 @@ def test_a_folder_for_each_server_may_have_other_files():
     assert command("analyze", "logs", "--line", WON)[0] == VIOLATED
 
 
+@pytest.mark.slow
 def test_files_that_share_a_process_do_not_pass_apart_if_they_fail_together():
     logs = {
         "a.log": "n1 leads term 1 / n3 leads term 2",
@@ -271,6 +287,7 @@ def test_the_same_new_run_line_of_each_file_starts_one_run():
     assert verdict({"a.log": "start / won 1", "b.log": "won 1"}, *lines) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_history_beside_the_logs_is_still_checked():
     calls = [
         ("invoke", "write", 1),

@@ -16,6 +16,7 @@ SPLIT = f"{HEALTHY} / b leads term 1"
 STALE = "a put 1 / a put 2 / b got 1"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("log", "lines"),
     [
@@ -34,6 +35,7 @@ def test_a_certain_violation_is_reported(log, lines):
     assert f"0 × {lines[-1]}" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("log", "lines"),
     [
@@ -55,6 +57,7 @@ def test_otherwise_it_is_an_error(log, lines):
     assert "VIOLATED" not in output
 
 
+@pytest.mark.slow
 def test_no_run_passes_beside_a_violated_one():
     logs = {"1.log": f"{HEALTHY} / b leads term 2", "2.log": SPLIT}
     code, output = analyze(logs, LEADER, COMMIT, options="--separate")
@@ -63,6 +66,7 @@ def test_no_run_passes_beside_a_violated_one():
     assert "HOLDS" not in output
 
 
+@pytest.mark.slow
 def test_python_gets_the_same_outcomes():
     lines = [LEADER, COMMIT]
     files = write({"a.log": HEALTHY, "b.log": "b leads term 1"})

@@ -18,7 +18,7 @@ from tests.inputs.read.descriptions.support import (
 )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_a_correct_log_holds_and_a_planted_bug_is_caught(name):
     logs, lines, bug = CASES[name]
@@ -29,7 +29,7 @@ def test_a_correct_log_holds_and_a_planted_bug_is_caught(name):
     )
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", CASES)
 def test_a_converted_log_keeps_its_verdict(name):
     logs, lines, _ = CASES[name]
@@ -55,6 +55,7 @@ def test_elections_get_the_verdict_of_their_definition_however_the_log_is_split(
         assert verdict(apart, "won {term} => leader") == expected
 
 
+@pytest.mark.slow
 def test_a_commit_index_may_fall_at_a_restart_that_is_not_described():
     line = "{process} at {index} => commit"
     assert verdict("a at 2 / a at 3", line) == HOLDS
@@ -67,12 +68,14 @@ def test_one_log_after_another_does_not_order_their_events():
     assert verdict("== a / enters / leaves / == b / enters / leaves", *lines) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_a_file_that_may_have_been_sorted_shows_no_violation_within_a_second():
     turns = ("a leaves", "b enters"), ("a enters", "b leaves")
     lines = [f"10:00:{second} {text}" for second in range(10, 22) for text in turns[second % 2]]
     assert verdict(" / ".join(["10:00:09 a enters", *lines]), *LOCK) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_naming_the_order_of_channels_requires_it():
     lines = ("{process} sends {message} => send", "{process} gets {message} => receive")
     assert (
@@ -100,6 +103,7 @@ def test_a_jump_in_a_vector_passes_only_if_the_log_may_leave_events_out():
     assert verdict({**logs, "a.log": "sent [1,0] / got [0,1] now [9,1]"}, *lines) == UNKNOWN
 
 
+@pytest.mark.slow
 def test_the_output_names_the_rules_and_the_verbs_that_would_add_others():
     output = analyze("a leads term 1 / a leads term 2", LEADER)[1]
     # A third rule holds too, but is not required.

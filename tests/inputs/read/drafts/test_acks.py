@@ -23,7 +23,7 @@ def write_history(folder, header, labels, last_read):
     return folder / "calls.csv"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "labels"),
     [
@@ -56,6 +56,7 @@ def test_a_queue_keeps_its_ack_call(tmp_path, response):
     assert f'ack-{response} = "ack"' in text and f'ack-{response} = "ok"' in text
 
 
+@pytest.mark.slow
 def test_ack_is_a_successful_status(tmp_path):
     rows = [
         "client,op,value,start,end,status",

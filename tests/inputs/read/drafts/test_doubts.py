@@ -92,6 +92,7 @@ def test_a_file_is_one_client_only_if_the_mapping_says_so() -> None:
     assert "Is each file one client" in run(command)
 
 
+@pytest.mark.slow
 def test_keys_within_jepsens_values_need_no_question() -> None:
     lines = [
         row(

@@ -15,6 +15,7 @@ def check(folder, text):
     return analyze(folder, {"run.log": lines})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("label", "code"), [("LT=", 0), ("lc: ", 0), ("lamport=", 1)])
 def test_beside_raft_an_abbreviation_is_not_a_clock(tmp_path, label, code):
     lines = ["n1 became leader in term 1", "n2 became leader in term 2"]
@@ -22,11 +23,13 @@ def test_beside_raft_an_abbreviation_is_not_a_clock(tmp_path, label, code):
     assert check(tmp_path, "/".join(lines)).exit_code == code
 
 
+@pytest.mark.slow
 def test_an_abbreviation_is_a_clock_in_other_logs(tmp_path):
     lines = [f"n2 sent a probe to n1 LT={value}" for value in (4, 5, 6, 2)]
     assert check(tmp_path, "/".join(lines))["clock.lamport"].violations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rounds", [2, 40])
 @pytest.mark.parametrize(
     ("last", "code"),
@@ -45,6 +48,7 @@ def test_two_lines_of_one_step_neither_accuse_nor_hide_a_fault(tmp_path, rounds,
     assert check(tmp_path, "/".join([*lines, last])).exit_code == code
 
 
+@pytest.mark.slow
 def test_a_receive_must_advance_the_clock(tmp_path):
     lines = [f"P1 sent m{k} to P2, Lamport clock {k}" for k in range(1, 13)]
     lines += [f"P2 received m{k} from P1, Lamport clock {min(50 + k, 61)}" for k in range(1, 13)]
@@ -57,6 +61,7 @@ def test_a_count_is_not_a_value_even_if_all_lines_have_one(tmp_path):
         check(tmp_path, "/".join(["client1 write x 5 rows", "client2 read x 7 rows"] * 2))
 
 
+@pytest.mark.slow
 def test_many_excused_reads_do_not_hide_a_stale_one(tmp_path):
     lines = [f"client1 picks {100 + k}/client2 read a{k} {100 + k}" for k in range(21)]
     lines += [f"client1 write z {k}/client2 read z {k}" for k in range(40)]
@@ -70,6 +75,7 @@ SKIPS = APPLIES + "n2 applied command a1 at index 1/{}/n2 applied command a3 at 
 ELEMENTS = "p1 enqueued m1/c1 dequeued m1/"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "is_violated"),
     [
@@ -90,6 +96,7 @@ def test_counts_and_names_are_not_mistaken(tmp_path, text, is_violated):
     assert (check(tmp_path, text).exit_code == 1) == is_violated
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "code"),
     [
@@ -108,6 +115,7 @@ def test_an_event_is_not_missing_if_an_unread_line_may_be_it(tmp_path, text, cod
     assert check(tmp_path, text).exit_code == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_silent", [False, True])
 @pytest.mark.parametrize("node", ["ash", "elm", "oak"])
 def test_a_marker_to_a_process_without_lines_is_not_a_broadcast(tmp_path, node, is_silent):
@@ -117,6 +125,7 @@ def test_a_marker_to_a_process_without_lines_is_not_a_broadcast(tmp_path, node, 
     assert analyze(tmp_path, {"bank.csv": rows}).exit_code == 3
 
 
+@pytest.mark.slow
 def test_a_number_that_only_jumps_is_not_a_clock(tmp_path):
     rows = BANK.read_text().split()[:5]
     assert not analyze(tmp_path, {"bank.csv": rows}).violations
@@ -124,7 +133,7 @@ def test_a_number_that_only_jumps_is_not_a_clock(tmp_path):
     assert analyze(tmp_path, {"bank.csv": rows})["clock.lamport"].violations
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("calls", "other_lines", "code"), [
     ("w1 generated id 4/w2 generated id 4", 8, 3),
     ("w1 generated id 4/w2 generated id 4", 0, 1),

@@ -98,6 +98,7 @@ def test_leaders_without_terms() -> None:
         assert expected in run(f"analyze {drafted('r', lines)}")
 
 
+@pytest.mark.slow
 def test_a_run_does_not_hold_because_no_victory_was_understood() -> None:
     lines = [
         f"n{n} {said} in term 2" for n in (1, 2) for said in ("became candidate", "wears the crown")
@@ -106,6 +107,7 @@ def test_a_run_does_not_hold_because_no_victory_was_understood() -> None:
     assert "exit 3" in found and "messages that fit no template" in found
 
 
+@pytest.mark.slow
 def test_a_read_that_is_logged_as_an_error_did_not_return_nil() -> None:
     lines = [
         "level,client,op,value,start,end",
@@ -116,6 +118,7 @@ def test_a_read_that_is_logged_as_an_error_did_not_return_nil() -> None:
     assert "exit 0" in run(f"analyze {drafted('h', lines)}")
 
 
+@pytest.mark.slow
 def test_writes_without_their_values_decide_nothing() -> None:
     assert "exit 3" in run(
         "analyze " + drafted("h", ["client,op,reply,start,end", "a,put,,1,2", "a,get,7,3,4"])
@@ -141,13 +144,14 @@ def test_logs_of_several_kinds() -> None:
         draft([Path("servers"), Path("table")])
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("day", "expected"), [("04", "a and b both led term 1"), ("05", "2 runs")])
 def test_logs_of_the_same_hour_are_one_run(day: str, expected: str) -> None:
     Path("b").write_text(f"2025-03-{day}T10:00:01Z became leader in term 1\n")
     assert expected in run(f"analyze {drafted('a', [f'{iso(0)} became leader in term 1'])} b")
 
 
+@pytest.mark.slow
 def test_a_draft_of_standard_input() -> None:
     assert "16 of 16 lines" in run("convert - --infer", "\n".join(history("tenants", stale=False)))
 

@@ -92,6 +92,7 @@ def test_locks_that_nobody_shares_do_not_pass() -> None:
     assert "exit 1" in run(command)
 
 
+@pytest.mark.slow
 def test_commands_that_equal_their_index_do_not_pass() -> None:
     assert "exit 3" in infer(
         [row(node=n, event="apply", index=k, entry=k) for k in range(1, 5) for n in "ab"]
@@ -120,7 +121,7 @@ def test_a_lease_without_a_unit_does_not_end_at_once() -> None:
     assert "exit 0" not in infer(lines)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("status", ["memorized", ""])
 def test_an_unknown_status_hides_no_stale_read(status: str) -> None:
     calls = [
@@ -145,6 +146,7 @@ def test_clocks_alone_carry_no_pass_for_a_log_about_something_else(event: str, c
     assert f"exit {code}" in infer(lines)
 
 
+@pytest.mark.slow
 def test_two_lines_in_one_are_not_read_as_one() -> None:
     lines = [f"{iso(k)} [n{k % 2}] applied index={k // 2} cmd=op{k // 2}" for k in range(2, 12)]
     assert "exit 3" in infer([*lines[:2], lines[2] + lines[3], *lines[4:]])
@@ -185,6 +187,7 @@ def test_logs_that_look_like_one_run_do_not_pass_apart() -> None:
     assert "exit 1" in infer(*logs, options="--join")
 
 
+@pytest.mark.slow
 def test_a_stack_is_not_read_as_a_queue() -> None:
     assert "exit 3" in run(f"analyze {drafted('log', ['push 1', 'push 2', 'pop 2', 'pop 1'])}")
 

@@ -388,7 +388,7 @@ EXCLUSION = "lock.mutual-exclusion"
 DELIVERY = "channel.delivery"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("log", "kind", "check"), [
     pytest.param(TABLE, "operation", LINEARIZABLE, id="csv"),
     pytest.param(TABLE.replace(",", ";"), "operation", LINEARIZABLE, id="semicolons"),
@@ -453,7 +453,7 @@ def test_a_draft_leads_to_the_right_verdict(
     assert result.verdict == "violated", found.text
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "log",
     [
@@ -551,6 +551,7 @@ def test_a_log_of_partitions_with_their_consumers(tmp_path: Path) -> None:
     }
 
 
+@pytest.mark.slow
 def test_commands_without_responses_decide_nothing(tmp_path: Path) -> None:
     (tmp_path / "m.log").write_text(
         '1797519142.1 [0 10.0.0.1:50] "SET" "x" "1"\n1797519142.2 [0 10.0.0.2:51] "GET" "x"\n'
@@ -639,6 +640,7 @@ def test_very_long_lines_are_drafted_quickly(tmp_path: Path, long: str) -> None:
     assert not draft([path]).checkable
 
 
+@pytest.mark.slow
 def test_a_long_log_whose_lines_end_in_carriage_returns_is_drafted(tmp_path):
     lines = [f"n{k % 2} became leader in term {min(k, 298)}\r" for k in range(1, 300)]
     (tmp_path / "run.log").write_bytes("".join(lines).encode())

@@ -12,8 +12,9 @@ import pytest
 from tests.inputs.read.drafts.planted import logs
 from tests.inputs.read.drafts.reverse import DAMAGES, judge, share_violated, trials
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_damaged_logs(tmp_path: Path) -> None:
     random = Random(0)
     damages = list(DAMAGES)

@@ -211,7 +211,7 @@ BUGS: list[tuple[str, Callable[[Cluster], object]]] = [
 ]
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @schemas
 @pytest.mark.parametrize(("check", "bug"), BUGS)
 def test_planted_bugs(
@@ -267,7 +267,7 @@ def test_fuzzed_input_does_not_crash_the_reader(
     survives(FORMAT, tmp_path_factory.getbasetemp(), data)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @schemas
 def test_a_file_for_each_node_gives_the_same_verdicts(tmp_path: Path, tag: str) -> None:
     cluster = failover(tag)

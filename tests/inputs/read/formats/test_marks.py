@@ -97,6 +97,7 @@ def test_a_shared_file_keeps_only_marks_that_name_their_member(tmp_path: Path) -
     assert names(trace) == "become_follower become_follower not_serving"
 
 
+@pytest.mark.slow
 def test_a_member_that_dies_at_start_joins_its_cluster(tmp_path: Path) -> None:
     logs = [EXAMPLE / "n1.log", EXAMPLE / "n2.log"]
     first_line = logs[0].read_text().splitlines()[0]

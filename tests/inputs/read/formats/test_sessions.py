@@ -63,7 +63,7 @@ def read(folder: Path, data: bytes) -> Trace:
     return read_trace(folder / "history")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_written_sessions_are_recognized_and_read_back(name: str, tmp_path: Path) -> None:
     random = Random(name)

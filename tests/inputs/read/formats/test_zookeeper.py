@@ -46,6 +46,7 @@ def outcome(folder: Path) -> tuple[int, set[str]]:
     }
 
 
+@pytest.mark.slow
 def test_the_ensemble_holds_despite_an_abandoned_proposal() -> None:
     result = analyze(join([read_trace(path) for path in sorted(ENSEMBLE.iterdir())]))
     assert {c.check: sum(c.examined.values()) for c in result.required if c} == {
@@ -70,7 +71,7 @@ def test_transactions_are_what_the_client_did() -> None:
     ]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "anomalies"),
     [
@@ -100,12 +101,13 @@ def test_bugs_planted_in_a_transaction_log_are_found(
     assert outcome(copy) == (int(bool(anomalies)), anomalies)
 
 
+@pytest.mark.slow
 def test_a_second_leader(copy: Path) -> None:
     (copy / "zk3.log.gz").write_bytes(LOG.replace(b"zxid: 0x300000000", b"zxid: 0x200000000"))
     assert outcome(copy) == (1, {"two-leaders-in-epoch"})
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("removed", "exit_code"),
     [("zk3/*/*.2*", 0), ("*/*/log.1*", 0), ("zk3/*/snapshot.*", 3), ("zk3/*/snapshot.2*", 1)],
@@ -124,7 +126,7 @@ def test_missing_files_give_the_expected_exit_code(
     assert outcome(copy)[0] == exit_code
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("data", "exit_code"),
     [
@@ -140,6 +142,7 @@ def test_damage_is_not_a_violation(copy: Path, data: bytes, exit_code: int) -> N
     assert outcome(copy) == (exit_code, set())
 
 
+@pytest.mark.slow
 def test_logs_in_a_folder_of_their_own(copy: Path) -> None:
     shutil.rmtree(copy / "zk3")
     shutil.copytree(ENSEMBLE / "zk3", copy / "zk3/data", ignore=shutil.ignore_patterns("log.*"))
@@ -196,6 +199,7 @@ def test_fuzzed_transactions(tmp_path_factory: pytest.TempPathFactory, data: byt
         analyze(trace)
 
 
+@pytest.mark.slow
 @examples(60)
 @given(
     damaged(

@@ -108,7 +108,7 @@ def harmless(message: str) -> str:
     return dismissal(mask(pa.array([message])).labels[0])
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("log", "message"), EVENTS, ids=[message for _, message in EVENTS])
 def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(
     log: Log, message: str, tmp_path: Path
@@ -152,6 +152,7 @@ def test_any_shape_can_be_dismissed_anywhere(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_many_shapes_are_listed_together(tmp_path: Path) -> None:
     messages = [
         f"user {a}{b} logged on" for a in "abcdefghijklmnopqrst" for b in "abcdefghijklmnopqrst"
@@ -185,7 +186,7 @@ LAYOUTS = {
 }
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_all_of_a_json_file_is_read(layout: str, tmp_path: Path) -> None:
     path, format = LOGS["mapped-jsonl"].store([Line(LAYOUTS[layout])], tmp_path)
@@ -227,6 +228,7 @@ def test_a_table_with_two_columns_of_one_name(tmp_path: Path) -> None:
         tracekit.analyze(path, format=format)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("wanted", "code", "noted"),
     [

@@ -17,7 +17,7 @@ CORRECT = ["a,put,x,1,0,1", "b,get,x,1,3,4", "a,put,x,2,6,7", "b,get,x,2,9,10"]
 STALE = [*CORRECT[:3], "b,get,x,1,9,10"]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("right", "wrong"),
     [('argument = "value"\n', ""), ('answer = "value"\n', ""), ("argument", "arguments"), ("argument", "value"),

@@ -121,12 +121,14 @@ def replace_marks(folder: Path, system: str, marks: str) -> str:
     return str(path)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("system", MARKS)
 def test_a_log_with_only_marks_is_recognized_and_read(system: str, tmp_path: Path) -> None:
     path = write_log(tmp_path, system, *MARKS[system])
     assert read_marks(path) == [mark for mark in MARKS[system].values() if mark]
 
 
+@pytest.mark.slow
 def test_a_log_with_only_marks_joins_its_run(tmp_path: Path) -> None:
     waits = kraft(1, "1 Unattached(epoch=3, voters=[1, 2])")
     dies = "[2024-03-28 10:00:02,000] ERROR Exiting Kafka due to fatal exception (kafka.Kafka$)\n"
@@ -155,6 +157,7 @@ def test_conditional_marks_count_only_while_a_server_does_not_serve(tmp_path: Pa
     assert marks == ["serving", "not_serving", "not_serving", "serving", "started", "serving"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("last", "verdict"), [(NO_DCS, "violated"), (PROMOTED, "holds")])
 def test_patroni_is_down_from_a_demotion_to_a_promotion(
     last: str, verdict: str, tmp_path: Path
@@ -178,6 +181,7 @@ def test_invalid_marks_are_refused(marks: str, message: str, tmp_path: Path) -> 
         tracekit.read_trace(write_log(tmp_path, "patroni", PROMOTED), mapping)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("messages", "expected"),
     [
@@ -193,7 +197,7 @@ def test_a_mark_does_not_prolong_a_lease(
     assert outcome(tmp_path, lines(PATRONI, *messages), successor) == expected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "system"),
     [

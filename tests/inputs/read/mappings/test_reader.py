@@ -534,6 +534,7 @@ def test_quick_and_careful_reading_of_tables_agree(tmp_path: Path) -> None:
 TABLE = "node,what,my_key\na,send,x\nzoë,ok,y z\n"
 
 
+@pytest.mark.sweep(quick=9)
 @pytest.mark.parametrize("saved", [
     TABLE.replace(",", ";"), TABLE.replace(",", "\t"), TABLE.replace(",", ", "), TABLE.replace("\n", "\r\n"),
     "Exported today\n\n" + TABLE, "sep=;\n" + TABLE.replace(",", ";"),

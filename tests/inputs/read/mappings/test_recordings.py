@@ -14,6 +14,8 @@ from tracekit.registry import checks
 from tracekit.results import Verdict
 from tracekit.trace.trace import Trace
 
+pytestmark = pytest.mark.slow
+
 MAPPINGS = Path(__file__).parents[4] / "tracekit/inputs/read/mappings/library"
 
 
@@ -31,7 +33,6 @@ def violated(trace: Trace, family: str) -> dict[str, int]:
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "want"),
     [
@@ -45,7 +46,6 @@ def test_recordings_of_the_etcd_raft_library(name: str, want: dict[str, int]) ->
     assert violated(trace, "raft") == want
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("version", "want"), [("0.3.10", {"raft.commit-index-monotonic": 8}), ("0.3.17", {})]
 )
@@ -56,7 +56,6 @@ def test_recordings_of_pysyncobj(version: str, want: dict[str, int]) -> None:
     assert violated(trace, "raft") == want
 
 
-@pytest.mark.slow
 def test_recorded_vector_clocks_hold() -> None:
     for path in sorted(corpus("shiviz").glob("*.log")):
         for trace in SHIVIZ.read(path):

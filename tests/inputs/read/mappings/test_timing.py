@@ -73,7 +73,7 @@ def test_clocks_that_wrap_around_keep_the_verdict(turn: str, at: float) -> None:
             assert check(text, [line for own in by_client for line in own]).exit_code == stale
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("turn", ["midnight", "New Year"])
 def test_the_order_of_lines_does_not_matter_if_they_have_none(turn: str) -> None:
     for stale in (False, True):
@@ -92,7 +92,7 @@ def test_a_run_of_several_days() -> None:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("unit", "times"),
     [

@@ -168,7 +168,7 @@ def grants(second: int, candidate: str) -> str:
     return f"{second} Failover auth granted to {candidate * 40} () for epoch 7"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("start", "expected"),
     [
@@ -192,7 +192,7 @@ def test_a_redis_master_is_bound_by_its_vote_while_it_keeps_its_id(
     assert outcome(tmp_path, before + after, winner) == expected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("uuid", "expected"), [("k" * 22, {TWO_LEADERS}), ("m" * 22, 0)], ids=["same", "another"]
 )
@@ -229,6 +229,7 @@ def test_replica_sets_of_one_name_are_told_apart_by_their_ids(
     assert outcome(tmp_path, primary(1, "elm:1", "5f"), primary(9, "yew:1", id)) == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("term", "is_violated"), [(0, False), (1, True)], ids=["wiped", "restarted"]
 )
@@ -248,6 +249,7 @@ def test_a_lone_redpanda_broker_leads_a_term_again_only_after_a_wipe(
     assert bool(result.violations) == is_violated
 
 
+@pytest.mark.slow
 def test_a_role_in_another_ratis_group_does_not_hide_a_vote(tmp_path: Path) -> None:
     other_group = ratis("elm", role(1, "CANDIDATE", "LEADER", 2)).replace("group-0A", "group-0B")
     log = (
@@ -281,7 +283,7 @@ BRAFT_RIVAL = (
 )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("messages", "expected"),
     [
@@ -303,6 +305,7 @@ def member(host: str, *messages: str) -> str:
     return lines(SYSTEMS["mongodb"][0], *(f"1 {message}" for message in (found, *messages)))
 
 
+@pytest.mark.slow
 def test_a_mongodb_vote_counts_once_if_both_ends_log_it(tmp_path: Path) -> None:
     stands = mongodb("Storing last vote document in local storage for my election", term=2)
     winner = member("elm:1", stands, response(2), mongodb("Election succeeded", term=2))
@@ -330,6 +333,7 @@ GRANTED = "2 vote granted: from=box term=7 tally=2"
 WON = "3 election won: term=7 tally=2"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("logger", ["", "store: ", "app.cluster-1: ", "my store: "])
 def test_hashicorp_votes_are_read_under_any_logger(logger: str, tmp_path: Path) -> None:
     winner = hclog(logger, enters("elm"), GRANTED, WON)
@@ -340,6 +344,7 @@ def test_hashicorp_votes_are_read_under_any_logger(logger: str, tmp_path: Path) 
     assert analyzed(tmp_path, winner, harmless).exit_code == 0
 
 
+@pytest.mark.slow
 def test_two_hashicorp_instances_in_one_log_are_not_mixed(tmp_path: Path) -> None:
     log = hclog("a: ", enters("elm")) + hclog("b: ", enters("yew")) + hclog("a: ", GRANTED, WON)
     log += hclog("a: ", '3 entering leader state: leader="Node at elm:1 [Leader]"')

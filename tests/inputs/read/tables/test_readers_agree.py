@@ -62,7 +62,7 @@ def test_an_exponent_makes_a_number_only_in_cells_that_hold_json(stale, expected
     assert [result.exit_code for result in results] == expected
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("format", "name"), [case for case in CASES if case != EXPONENT])
 def test_both_readers_give_the_same_rows_and_the_right_verdict(format, name, monkeypatch):
     for stale in (False, True):
@@ -146,6 +146,7 @@ def test_damage_is_not_repaired(line):
     assert parse_object(line.encode()) is None
 
 
+@pytest.mark.slow
 def test_parquet_columns_mean_what_they_would_as_json():
     rows = [
         {
@@ -191,6 +192,7 @@ def test_parquet_columns_mean_what_they_would_as_json():
     assert as_columns.set_aside == as_json.set_aside
 
 
+@pytest.mark.slow
 def test_a_carriage_return_inside_a_row_never_hides_it():
     plain = SPELLINGS["csv"](True)["plain"]
     # as after pasting columns to CRLF lines

@@ -23,6 +23,7 @@ def violated(result: Result) -> set[str]:
     return {check.check for check in result.required if check.violations}
 
 
+@pytest.mark.slow
 def test_a_correct_run_with_every_fault_holds() -> None:
     result = analyze(FAULTS)
     assert result.exit_code == 0
@@ -31,7 +32,7 @@ def test_a_correct_run_with_every_fault_holds() -> None:
     }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [150, 300, 500, 800])
 def test_a_late_start_shows_no_violation(tmp_path: Path, start: int) -> None:
     (tmp_path / "late").write_bytes(
@@ -40,12 +41,14 @@ def test_a_late_start_shows_no_violation(tmp_path: Path, start: int) -> None:
     assert not violated(analyze(tmp_path / "late"))
 
 
+@pytest.mark.slow
 def test_a_change_that_the_application_refused_is_unknown() -> None:
     trace = read_trace(RUNS / "refused-change.ndjson.gz")
     assert analyze(trace).exit_code == 3
     assert any("do not explain line" in text for text in trace.inferred)
 
 
+@pytest.mark.slow
 def test_snapshots_do_not_hide_a_commit_without_quorum() -> None:
     assert "raft.commit-quorum" in violated(analyze(RUNS / "two-of-five.ndjson.gz"))
 

@@ -28,6 +28,7 @@ def log(folder: Path, *texts: str) -> Path:
     )
 
 
+@pytest.mark.slow
 def test_rotated_and_repeated_lines(tmp_path: Path) -> None:
     old = written(tmp_path / "n1.log.1", "".join(LINES[:180] + LINES[48:50]))
     new = written(tmp_path / "n1.log", "".join(LINES[180:]))
@@ -39,6 +40,7 @@ def test_rotated_and_repeated_lines(tmp_path: Path) -> None:
         joined(old, EXAMPLE / "n1.log")
 
 
+@pytest.mark.slow
 def test_all_members_in_one_file_with_prefixes(tmp_path: Path) -> None:
     lines = [
         f"{path.stem} | {text}"
@@ -56,6 +58,7 @@ def test_joint_consensus_has_decimal_ids(tmp_path: Path) -> None:
     assert (fields["raft.voters"], fields["raft.voters_outgoing"]) == (["a", "c"], ["a", "b"])
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("term", "check"), [(1, "raft.term-monotonic"), (2, "raft.one-vote-per-term")]
 )
@@ -84,7 +87,7 @@ def test_a_garbled_line_does_not_pass(tmp_path: Path) -> None:
     assert analyze(log(tmp_path, START(0), "a became leader at te")).exit_code == 3
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "piece", ['"msg":"a became ', '"{Name:a ', "1", "1 ", '"ts":"', "[logterm: "]
 )

@@ -91,6 +91,7 @@ def test_records_after_an_unwritten_sector_make_the_verdict_unknown(tmp_path: Pa
     )
 
 
+@pytest.mark.slow
 def test_segments_in_any_order_and_with_one_missing(tmp_path: Path) -> None:
     checksum = 0
     paths = []

@@ -27,7 +27,7 @@ from tracekit.inputs.read.formats.jepsen import log
 from tracekit.inputs.whole.one_file import read_trace, read_traces
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("prefix", "gap"), [
     ("", "\t"), ("    ", "  "), ("> ", " "), ("", "\u00a0 "),
     ("INFO [2025-01-02 03:04:05,678] jepsen worker 0 - jepsen.util ", "\t"),
@@ -70,6 +70,7 @@ def test_each_test_in_a_terminal_is_a_run(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.slow
 def test_final_reads_follow_the_recovery(tmp_path: Path) -> None:
     recovery = (
         "INFO [2025-01-02 03:04:05,678] jepsen worker 0 - jepsen.generator.interpreter Waiting for "
@@ -113,6 +114,7 @@ def test_an_excerpt_may_begin_with_other_text(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_calls_without_a_process_are_paired_if_they_alternate(tmp_path: Path) -> None:
     text = maps("0 write 1; 0 write 2; 0 read nil > 1").replace(":process 0, ", "")
     assert judge(tmp_path / "h.edn", text).exit_code == 1
@@ -130,7 +132,7 @@ def test_calls_without_a_process_are_paired_if_they_alternate(tmp_path: Path) ->
 SKEW = maps("0 txn [[:r 1 nil] [:w 2 1]]; 1 txn [[:r 2 nil] [:w 1 1]]")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("recorded", "required", "code"), [
     ("{:args []\n :workload :txn-rw-register\n :consistency-models (:read-committed)}", ["read-committed"], 0),
     ("{:name \"x\",\n :consistency-models\n [:snapshot-isolation :serializable]}", ["serializable", "snapshot"], 1),

@@ -46,7 +46,7 @@ def joined(first, second, form=SECONDS, options=""):
     return run(f"analyze b.txt a.txt --join {options}")[0]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_times_order_different_files(form):
     assert joined(WRITES, [(1, "read", 4, 20, 25)], form) == 1
@@ -73,7 +73,7 @@ def test_times_go_on_past_midnight():
     assert joined(writes, [(1, "read", 4, "00:00:05", "00:00:06")], "{t} " + MAP) == 1
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("times", "options"), [((15, 15), ""), ((6, 7), "--order lines")])
 @pytest.mark.parametrize(("value", "code"), [(4, 1), (8, 0)])
 def test_a_file_keeps_the_order_of_its_lines(times, options, value, code):

@@ -88,7 +88,7 @@ class Printed(Machine):
                 self.printer.print(process.name[1:], "state", change | {"in": self.handler})
 
 
-@pytest.mark.sweep(quick=2, slow=30)
+@pytest.mark.sweep(slow=32)
 @pytest.mark.parametrize("style", STYLES)
 @pytest.mark.parametrize("seed", range(20))
 def test_a_correct_raft_passes(seed, style, tmp_path):

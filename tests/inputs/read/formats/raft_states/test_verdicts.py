@@ -27,6 +27,7 @@ def check(script, options=""):
     return analyze("\n".join(print_script(script)), options=options)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "steps",
     [
@@ -46,6 +47,7 @@ def test_a_habit_passes(steps):
     assert code == HOLDS, output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("steps", "says"),
     [
@@ -69,6 +71,7 @@ def test_a_bug_is_named(steps, says):
     assert code == VIOLATED and says in output, output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("script", "says"),
     [
@@ -100,6 +103,7 @@ def test_a_forgotten_vote_is_noted():
     assert code == HOLDS and "could vote twice in term 1" in output
 
 
+@pytest.mark.slow
 def test_a_forgotten_vote_is_noted_among_tests_that_pass():
     fresh = HEALTHY.replace("start", "start term=0 vote=-1 log=")
     test = f"=== RUN   TestOne / {fresh} / 1 start vote=-1 / --- PASS: TestOne (1.00s)"
@@ -112,7 +116,7 @@ def test_a_later_version_is_refused():
     assert code == ERROR and "upgrade tracekit" in output
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("lost", [0, 1, 3, 4, 5, 6, 7, 8, 10])
 def test_a_lost_line_neither_passes_nor_accuses(lost):
     lines = print_script(HEALTHY)
@@ -120,6 +124,7 @@ def test_a_lost_line_neither_passes_nor_accuses(lost):
     assert analyze("\n".join(lines))[0] == UNKNOWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("end", "sign", "runs"),
     [
@@ -138,6 +143,7 @@ def test_empty_servers_are_a_new_cluster_only_if_something_says_so(end, sign, ru
     assert len(tracekit.read_traces("run.log")) == runs
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("end", "code"), [(FAILED.replace("FAIL", "PASS"), HOLDS), (FAILED, UNKNOWN), ("...", UNKNOWN)]
 )
@@ -145,6 +151,7 @@ def test_progress_never_passes_on_silence(end, code):
     assert check(f"=== RUN   TestRejoin / {HEALTHY} / {end}", "--check progress")[0] == code
 
 
+@pytest.mark.slow
 def test_a_failed_test_shows_the_last_states_even_after_conversion():
     _, direct = check(f"{HEALTHY} / {FAILED}")
     assert command("convert", "run.log", "-o", "run.parquet")[0] == 0
@@ -153,6 +160,7 @@ def test_a_failed_test_shows_the_last_states_even_after_conversion():
         assert "S0's next index is 2 for S1 and 1 for S2." in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", [1, -1])
 def test_a_failed_test_without_state_lines_is_shown(order):
     named = HEALTHY.replace("start", "start test=TestOne")
@@ -161,6 +169,7 @@ def test_a_failed_test_without_state_lines_is_shown(order):
     assert "FAILED TestRejoin (with 1 other test)" in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["junit", "sarif", "github", "gitlab"])
 def test_a_ci_host_is_warned_of_a_failed_test_that_breaks_no_rule(form):
     script = f"=== RUN   TestRejoin / {HEALTHY} / {FAILED}"

@@ -36,7 +36,7 @@ def events_of(path: Path, mapping: str) -> list[str]:
     return events
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_each_line_makes_its_event_or_none(system: str, tmp_path: Path) -> None:
     layout, meanings = SYSTEMS[system]

@@ -75,6 +75,7 @@ def test_one_leader_in_each_term_of_each_group(system: str, tmp_path: Path) -> N
         assert outcome(tmp_path, first, wins(system, 1, 2, 5, group=2)) == 0
 
 
+@pytest.mark.slow
 def test_a_former_leader_campaigns(tmp_path: Path) -> None:
     campaigns = lines(JAVA, "9 Node <g1/h1:7848> start vote and grant vote self, term=6.")
     assert (
@@ -89,6 +90,7 @@ def test_members_of_unknown_groups_are_not_rivals(tmp_path: Path) -> None:
     assert outcome(tmp_path, one, two.replace("term 2", "term 3")) == 0
 
 
+@pytest.mark.slow
 def test_a_redis_master_votes_once_in_an_epoch(tmp_path: Path) -> None:
     def votes(*epochs: int) -> str:
         said = (
@@ -124,7 +126,7 @@ def test_etcd_excerpts_of_the_same_hour_are_one_cluster(tmp_path: Path) -> None:
     assert outcome(tmp_path, *logs) == {TWO_LEADERS}
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("quoted", ["`LINE`", "**LINE**", "> LINE   <--- here", "LINE // again"])
 def test_markup_and_remarks_around_a_line(quoted: str, tmp_path: Path) -> None:
     etcd = quoted.replace("LINE", "2024-03-04 TIME.000001 I | raft: TEXT")
@@ -137,6 +139,7 @@ def test_markup_and_remarks_around_a_line(quoted: str, tmp_path: Path) -> None:
     ) == {TWO_VOTES}
 
 
+@pytest.mark.slow
 def test_the_sentences_of_a_report_are_not_events(tmp_path: Path) -> None:
     etcd = lines(
         "2024-03-04 TIME.000001 I | raft: TEXT", "1 8e9e05c52164694d became leader at term 5"
@@ -147,12 +150,14 @@ def test_the_sentences_of_a_report_are_not_events(tmp_path: Path) -> None:
     assert outcome(tmp_path, f"{patroni[0]}Then it demoted self:\n{patroni[1]}") == 0
 
 
+@pytest.mark.slow
 def test_a_sentence_between_two_logs_shows_where_the_first_ends(tmp_path: Path) -> None:
     old = lines(PATRONI, f"1 {leader('a')}", f"11 {DEMOTED}")
     new = lines(PATRONI, f"21 {leader('b')}")
     assert outcome(tmp_path, f"{old}And then we get this:\n{new}") == 0
 
 
+@pytest.mark.slow
 def test_two_excerpts_of_one_member_do_not_pass_if_they_conflict(tmp_path: Path) -> None:
     paths = [tmp_path / "before.txt", tmp_path / "after.txt"]
     for path, said in zip(
@@ -177,6 +182,7 @@ def test_a_server_goes_on_in_another_file(tmp_path: Path) -> None:
         main(["analyze", *(str(tmp_path / f"{name}.txt") for name in logs)])
 
 
+@pytest.mark.slow
 def test_no_break_spaces_hide_no_leader(tmp_path: Path) -> None:
     assert outcome(
         tmp_path, wins("ratis", 1, 1, 5).replace(" ", "\u00a0"), wins("ratis", 2, 2, 5)
@@ -241,7 +247,7 @@ def test_sentinels_that_were_sorted_together_do_not_vote_twice(tmp_path: Path) -
     assert outcome(tmp_path, log.partition("\n")[2]) == {TWO_VOTES}
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", ["$ kubectl logs -n ns NAME --tail 9", "root@h:~# kubectl -n ns logs -f pod/NAME"]
 )
@@ -273,6 +279,7 @@ def test_sentinels_are_told_apart_behind_a_prefix(tmp_path: Path) -> None:
     assert outcome(tmp_path, "".join(merged[:-1])) == 0
 
 
+@pytest.mark.slow
 def test_the_event_about_a_won_lease_does_not_block_a_pass(tmp_path: Path) -> None:
     event = (
         '2024-03-04T10:00:09.000Z\tDEBUG\tevents\t{"reason": "LeaderElection", "message": '

@@ -134,7 +134,7 @@ TABLES = {
 }
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("system", "texts"), [(system, texts) for system in TABLES for texts in TABLES[system]]
 )

@@ -105,7 +105,7 @@ def test_a_damaged_or_unknown_line_about_leadership_blocks_a_pass(
     assert analyzed(tmp_path, f"{first}{line}\n", *others).exit_code == 3
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HEALTHY)
 def test_a_log_that_is_quoted_twice_is_one_server(name: str, tmp_path: Path) -> None:
     logs = real(name)
@@ -147,6 +147,7 @@ def test_the_old_layout_of_hashicorp_raft(tmp_path: Path) -> None:
     assert outcome(tmp_path, first, old_consul_leader("10.0.0.2:8300", 9, 5)) == {TWO_LEADERS}
 
 
+@pytest.mark.slow
 def test_a_leader_does_not_get_the_term_of_a_candidacy_long_before(tmp_path: Path) -> None:
     lost, _, leads = old_consul_leader("b:8300", 1, 5).splitlines(keepends=True)
     assert (
@@ -155,6 +156,7 @@ def test_a_leader_does_not_get_the_term_of_a_candidacy_long_before(tmp_path: Pat
     )
 
 
+@pytest.mark.slow
 def test_a_vote_that_two_candidates_receive(tmp_path: Path) -> None:
     vote = lines(OLD_CONSUL, "9 Vote granted from 10.0.0.3:8300 in term 7. Tally: 2")
     logs = [
@@ -256,7 +258,7 @@ def test_kraft(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "layout",
     [
@@ -321,7 +323,7 @@ def test_a_second_win_of_a_term_is_another_server_even_if_the_time_goes_on(tmp_p
     }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "expected"),
     [
@@ -405,6 +407,7 @@ def test_a_traceback_that_quotes_a_message_is_not_an_event(tmp_path: Path) -> No
     assert outcome(tmp_path, *(log + quoted for log in real("patroni"))) == 0
 
 
+@pytest.mark.slow
 def test_captions_name_the_servers(tmp_path: Path) -> None:
     a = lines(PATRONI, f"1 {PROMOTED}", f"9 {DEMOTED}")
     b = lines(PATRONI, f"20 {PROMOTED}")
