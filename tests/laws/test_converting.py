@@ -1,5 +1,7 @@
 """Converting to one of our own formats may lose a verdict, but never gains or swaps one."""
 
+import shutil
+
 import pytest
 
 from tests.case_manifests import CASES
@@ -49,7 +51,9 @@ def verdicts_of(result):
 
 def assert_nothing_is_gained(arguments, folder, capsys):
     reading, checking = split_arguments(arguments)
-    code, original = run([*reading, *checking, "--join"], capsys)
+    code, original = run([*reading, *checking], capsys)
+    if "checks" not in original or "--join" in arguments:  # `convert` makes one run of its inputs.
+        code, original = run([*reading, *checking, "--join"], capsys)
     codes = set()
     for suffix in FORMATS:
         path = folder / f"converted.{suffix}"
@@ -104,6 +108,17 @@ def test_a_rule_decides_only_by_what_was_kept(last, rule, before, after, suffix)
     assert command("analyze", *reading, *checking)[0] == before
     command("convert", *reading, "-o", f"run.{suffix}")
     assert command("analyze", f"run.{suffix}", *checking)[0] == after
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("in_own_folder")
+@pytest.mark.parametrize(("name", "right"), [("app.log", UNKNOWN), ("README.md", HOLDS)])
+def test_a_log_that_was_skipped_blocks_a_pass(name, right):
+    shutil.copytree(BY_NAME["control-every-span-is-consumed"]["folder"], "run")
+    write({f"run/{name}": "refunded trace_id=abc1"})
+    command("convert", "run", "-o", "run.parquet")
+    rule = ("--per", "trace_id", "--rule", "never refunded")
+    assert command("analyze", "run.parquet", *rule)[0] == right
 
 
 @pytest.mark.slow

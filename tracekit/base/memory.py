@@ -150,15 +150,15 @@ def _soft_limit(name: str) -> int:
 def set_limit(size: int) -> None:
     """Makes an allocation beyond a size raise MemoryError, where the system would kill the process.
 
-    Only on Linux.
+    Only on Linux. `sys.maxsize` lifts the limit.
     """
     if sys.platform == "linux":
         with suppress(ImportError):
             import resource
 
-            resource.setrlimit(
-                resource.RLIMIT_DATA, (size, resource.getrlimit(resource.RLIMIT_DATA)[1])
-            )
+            soft = resource.RLIM_INFINITY if size == sys.maxsize else size
+            _, hard = resource.getrlimit(resource.RLIMIT_DATA)
+            resource.setrlimit(resource.RLIMIT_DATA, (soft, hard))
 
 
 @contextmanager
@@ -169,7 +169,7 @@ def limited_to(size: int) -> Iterator[None]:
     try:
         yield
     finally:
-        set_limit(-1 if before == sys.maxsize else before)
+        set_limit(before)
 
 
 def save_address_space() -> None:

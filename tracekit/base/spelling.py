@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from functools import lru_cache
 
 ENDINGS = ("s", "d", "ed", "es", "ing")
@@ -67,6 +67,19 @@ def _are_one_slip_apart(short: str, long: str) -> bool:
     is_added = other[1:] == one
     is_replaced = other[1:] == one[1:]
     return is_swapped or (len(long) > 3 and (is_added or is_replaced))
+
+
+def common_prefix(texts: Collection[str]) -> str:
+    """Returns the longest start that all strings share."""
+    # No two differ earlier than the first and the last in sorted order.
+    first = min(texts, default="")
+    return first[: count_shared(first, max(texts, default=""))]
+
+
+def count_shared(one: Sequence[object], other: Sequence[object]) -> int:
+    """Returns how many leading items two sequences share."""
+    length = min(len(one), len(other))
+    return next((at for at in range(length) if one[at] != other[at]), length)
 
 
 def letters_of(name: str) -> str:

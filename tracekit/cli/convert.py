@@ -127,6 +127,10 @@ def command(
     trace = read_one(sources, with_lines(from_, lines), output, order)
     if repeats:
         trace = declare_repeats(trace, repeats)
+    if trace.notes:
+        from tracekit.analysis.converting.skipped_logs import with_skipped_logs
+
+        trace = with_skipped_logs(trace)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
         from tracekit.analysis.converting.converted_drafts import with_suspicions
         from tracekit.inputs.read.mappings.guessing import with_open_questions

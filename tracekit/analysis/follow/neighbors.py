@@ -12,6 +12,7 @@ from functools import cached_property
 from pathlib import Path
 
 from tracekit.base.descriptors import open_shared
+from tracekit.base.spelling import count_shared
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.rotation import named_alike
 from tracekit.inputs.open.compression import SUFFIXES, decompressed
@@ -85,7 +86,7 @@ class Neighbors:
         live file.
         """
         words = _split_words(own)
-        shared = os.path.commonprefix([words, _split_words(self.target)])  # noqa: RUF071 (these are lists)
+        shared = words[: count_shared(words, _split_words(self.target))]
         similar = []
         for path in self.candidates:
             other = _split_words(path)

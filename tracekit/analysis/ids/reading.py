@@ -88,7 +88,7 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
     formatted = []
     for path, file in files.paths.items():
         has_format = _has_format(file)
-        if has_format or file in logs or path in files.named or _is_surely_log(file):
+        if has_format or file in logs or path in files.named or is_surely_log(file):
             own[path] = file
             if has_format or config.settings(path).from_ or not is_text(file):
                 formatted.append(path)
@@ -113,7 +113,8 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
     return inputs
 
 
-def _is_surely_log(file: Path) -> bool:
+def is_surely_log(file: Path) -> bool:
+    """Whether a file's name or format shows that it is a log, whatever its lines look like."""
     return not LOG_SUFFIXES.isdisjoint(file.suffixes) or has_log_records(file)
 
 

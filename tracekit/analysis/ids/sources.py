@@ -29,6 +29,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.attributes import column_name
 from tracekit.inputs.read.formats.tracing.sampling import stated_sampling
 from tracekit.trace.columns import Column, matching, numbers_of
+from tracekit.trace.provenance.accounts import note_on_left_out_logs
 from tracekit.trace.trace import MAY_BE_TORN, RECORD_KEY, Trace, is_converted
 from tracekit.vocabulary import find_field
 
@@ -213,8 +214,10 @@ def _spell_own_fields(trace: Trace, pers: Sequence[Per]) -> Iterator[pa.Array]:
 
 
 def _describe_losses(trace: Trace) -> str:
+    advice = "analyze the original logs"
+    if note := note_on_left_out_logs(trace.accounts):
+        return f"{note}; {advice}"
     for account in (one for one in trace.accounts if one.is_converted):
-        advice = "analyze the original logs"
         if dropped := account.total - account.used:
             return f"converting {account.source} left out {count(dropped, account.unit)}; {advice}"
         if any(UNREAD_LOG_RECORDS in note for note in account.notes):

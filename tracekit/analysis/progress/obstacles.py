@@ -13,7 +13,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.rules.work import Work, chronology_of
 from tracekit.trace.origins.runner_tests import PASSED, marked_test
-from tracekit.trace.provenance.accounts import has_other_lines
+from tracekit.trace.provenance.accounts import has_other_lines, note_on_left_out_logs
 from tracekit.trace.run import ONLY_CHANGES
 from tracekit.trace.trace import has_several_logs
 
@@ -110,7 +110,8 @@ def find_missing_evidence(logs: Logs, works: Iterable[Work]) -> Iterator[Obstacl
                 "read its last lines, and have the servers log timestamps",
             )
     lost = [account for account in logs.trace.accounts if account.is_converted or not logs.texts]
-    if has_other_lines(lost) and not (prints_only_changes and has_passed):
+    lacks_lines = has_other_lines(lost) or bool(note_on_left_out_logs(lost))
+    if lacks_lines and not (prints_only_changes and has_passed):
         yield LOST_LINES
 
 

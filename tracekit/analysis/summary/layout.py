@@ -11,10 +11,10 @@ import textwrap
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from os.path import commonprefix
 
 from tracekit.analysis.summary.model import TROUBLE, Citation, LogSummary, Part
 from tracekit.base.locations import parse_place
+from tracekit.base.spelling import common_prefix
 from tracekit.base.words import clean, count, shorten_within
 from tracekit.inputs.lines.times import NO_DATE
 from tracekit.inputs.parse.times.rollovers import DAY
@@ -207,7 +207,7 @@ def abbreviate(files: Sequence[str]) -> dict[str, str]:
     """Shortens the long names among some files, as far as they stay distinct."""
     if all(len(file) <= MAX_NAME for file in files):
         return {}
-    shared = len(commonprefix(list(files)))  # noqa: RUF071
+    shared = len(common_prefix(files))
     half = MAX_NAME // 2
     ways = (
         lambda file: file.rpartition("/")[2],

@@ -13,12 +13,12 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import pairwise
-from os.path import commonprefix
 from pathlib import Path
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.spelling import common_prefix
 from tracekit.base.statements import facts_of
 from tracekit.inputs.assemble.aligning import on_nearest_days, time_range
 from tracekit.inputs.find.table_parts import natural_order
@@ -88,7 +88,7 @@ class _Series:
     def likeness(self, member: Member) -> tuple[bool, int, int]:
         """Ranks the series that accept a log. Names only break ties."""
         last = self.members[-1]
-        common = commonprefix([last.path, member.path])  # noqa: RUF071 (the start of a name counts too)
+        common = common_prefix([last.path, member.path])
         return not self.processes.isdisjoint(member.processes), len(common), last.times[1]
 
 

@@ -16,6 +16,8 @@ DRAFTED = "drafted"
 UNREAD = "an unknown format"
 NO_CHECK_READS = "no check reads "
 """Begins the note on the marked values that only a monitor can read."""
+LEFT_OUT = "converting left out "
+"""Begins the note on whole logs that a converted file lacks. Files store it, so it never changes."""
 NEAR = "the line nearly matches a template"
 NOT_DECODED = "the line cannot be decoded; convert the log to UTF-8"
 GLUED = "templates match two parts of the line"
@@ -195,6 +197,12 @@ def has_other_lines(accounts: Iterable[Account]) -> bool:
     )
 
 
+def note_on_left_out_logs(accounts: Iterable[Account]) -> str:
+    """Returns the note that whole logs were skipped when a run was converted, if there is one."""
+    notes = (note for account in accounts for note in account.notes)
+    return next((note for note in notes if note.startswith(LEFT_OUT)), "")
+
+
 def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
     """Adds up the uses of each template. The example is its first match."""
     uses: dict[str, TemplateUse] = {}
@@ -241,7 +249,7 @@ def original_accounts(accounts: Sequence[Account]) -> list[Account]:
     originals = list(accounts[:1])
     for before, account in pairwise(accounts):
         is_copy = before.is_converted and not account.is_converted
-        if not is_copy or account.not_understood:
+        if not is_copy or account.not_understood or account.notes:
             originals.append(account)
     return originals
 

@@ -13,7 +13,6 @@ import re
 from collections.abc import Sequence
 from difflib import get_close_matches
 from functools import cache, lru_cache
-from os.path import commonprefix
 
 import numpy as np
 import pyarrow as pa
@@ -21,7 +20,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
-from tracekit.base.spelling import split_words
+from tracekit.base.spelling import common_prefix, split_words
 from tracekit.english.lists import WORDS, word_list
 from tracekit.inputs.open.encodings import GARBAGE
 from tracekit.inputs.parse.regex.runs import group_alike, with_zeros
@@ -165,7 +164,7 @@ class Judge:
         self.models = [_plain(text) for text in models.take(first).to_pylist()]
         self.lines = "".join(f"\n{model}" for model in self.models)
         whole = [shapes.labels[code] for code in shapes.codes[first]]
-        shared = commonprefix(whole)  # noqa: RUF071
+        shared = common_prefix(whole)
         self.logger = "".join(re.findall(r"^.*(?:: | - |\| |\] )", shared))
         self.messages = list(dict.fromkeys(map(self._message, whole)))
         self.vocabularies = {words for message in self.messages if (words := _vocabulary(message))}

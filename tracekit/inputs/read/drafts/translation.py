@@ -9,10 +9,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from os.path import commonprefix
 from pathlib import Path
 from typing import NamedTuple
 
+from tracekit.base.spelling import common_prefix
 from tracekit.inputs.parse.times.dates import UNITS
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.linking.names import NAMES
@@ -229,7 +229,7 @@ class _LineWriter:
             else:
                 before = ""
         elif origin.column in self.prefix:
-            before = re.sub(r"\S*$", "", commonprefix(origin.written), count=1)  # noqa: RUF071
+            before = re.sub(r"\S*$", "", common_prefix(origin.written), count=1)
             after = ":" if origin.written[0].endswith(":") else ""
         self._mark(field, origin.column, before, after)
         if is_kept and (before or after):
