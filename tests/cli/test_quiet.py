@@ -24,7 +24,8 @@ run = tracekit.analysis.whole._run
 def wait(*arguments):
     tracekit.analysis.whole._run = run
     print("checking", file=sys.stderr, flush=True)
-    time.sleep(60)
+    for _ in range(600):  # A signal just before one long sleep would not end it.
+        time.sleep(0.1)
 
 tracekit.analysis.whole._run = wait
 main()

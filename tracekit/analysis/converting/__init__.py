@@ -1,4 +1,4 @@
-"""Analyzes a drafted log before it is converted, so that saving it does not hide its doubts.
+"""Looks at logs before they are converted, so that saving them hides no doubt.
 
 Start with `converted_drafts.py`.
 """

@@ -218,6 +218,6 @@ def _how_to_state(labels: Sequence[str], trace: Trace) -> str:
     value = words if re.fullmatch(r"[\w,*.-]+", words) else f'"{words}"'
     line = shell.quoted(f"* => info_if={value}")
     settings = listed([f"{meaning}_if" for meaning in groups], "or")
-    return clean(
-        f"--line {line}, if their outcome is unknown; to confirm the guess, use {settings}"
-    )
+    has_lines = any(one.templates and not one.is_converted for one in trace.whole.accounts)
+    step = f"--line {line}" if has_lines else f"convert again with --line {line}"
+    return clean(f"{step}, if their outcome is unknown; to confirm the guess, use {settings}")
