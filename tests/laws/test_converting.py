@@ -122,6 +122,20 @@ def test_a_log_that_was_skipped_blocks_a_pass(name, right):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("in_own_folder")
+@pytest.mark.parametrize(
+    ("field", "right"),
+    [('"by":"card"', HOLDS), ('"value":"refunded"', UNKNOWN), ('"refunded":true', UNKNOWN)],
+)
+def test_events_in_our_own_format_have_no_wording_to_lose(field, right):
+    event = f'{{"process":"shop","kind":"internal","name":"charged","order":"o-1",{field}}}'
+    command("convert", *write({"shop.jsonl": event}), "-o", "run.parquet")
+    assert (
+        command("analyze", "run.parquet", "--per", "order", "--rule", "never refunded")[0] == right
+    )
+
+
+@pytest.mark.slow
 def test_converting_again_forgets_nothing(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(BY_NAME["control-convert-loop-of-errors"]["folder"])
     source = "run.log"

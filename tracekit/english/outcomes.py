@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from enum import StrEnum
+from functools import cache
 
 from tracekit.base.spelling import split_words
 
@@ -118,11 +119,18 @@ def find_meaning(word: str) -> Meaning:
 
 def is_known_outcome(word: str) -> bool:
     """Whether calls commonly end with a word, as with ``timeout`` or 503 but not ``idle`` or 212."""
+    if word.lower() == "pending":  # Far more jobs and orders are pending than finished calls.
+        return False
+    if word.isdecimal():
+        return word == "0" or word in _http_statuses()
+    return find_meaning(word) is not Meaning.PRESUMED_OK or sounds_like_failure(word)
+
+
+@cache
+def _http_statuses() -> set[str]:
     from http import HTTPStatus  # Start-up does without it.
 
-    if word.isdecimal():
-        return word == "0" or any(word == str(status.value) for status in HTTPStatus)
-    return find_meaning(word) is not Meaning.PRESUMED_OK or sounds_like_failure(word)
+    return {str(status.value) for status in HTTPStatus}
 
 
 def is_success_of_call(word: str) -> bool:

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.analysis.ids.converted import may_have_logged
 from tracekit.analysis.ids.findings import Findings
 from tracekit.analysis.ids.order import Order
 from tracekit.analysis.ids.owners import Mentions
@@ -98,11 +99,15 @@ class Judge:
 
     def _find_lost_phrase(self) -> Statement | None:
         """Says if a phrase that no event has may have been in the lines that they were made from."""
-        unmatched = [phrase for step in self.steps for phrase in step.unmatched]
-        if not unmatched or not any(log.lacks_wording for log in self.journal.logs):
+        if not any(log.lacks_wording for log in self.journal.logs):
             return None
-        text = f'no event has "{unmatched[0]}", but the original logs may; analyze those instead'
-        return Statement(Why.INPUT_SKIPPED, text)
+        for phrase in (phrase for step in self.steps for phrase in step.unmatched):
+            if may_have_logged(self.stories.trace, phrase):
+                text = (
+                    f'"{phrase}" matches no event, but may be in the original logs; analyze those'
+                )
+                return Statement(Why.INPUT_SKIPPED, text)
+        return None
 
     def _question_step(self, step: StepLines, may_match_nothing: bool) -> None:
         block_pass = self.findings.block_pass

@@ -12,11 +12,11 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.analysis.ids.converted import describe_dropped
 from tracekit.analysis.ids.documents import split_records
 from tracekit.analysis.ids.journal import Journal, ServiceLog, is_in_order
 from tracekit.analysis.ids.per import Per, parse_per, spell_key
 from tracekit.base.arrays import Int64, combine_codes, order_by
-from tracekit.base.words import count
 from tracekit.inputs.find.process_names import name_files
 from tracekit.inputs.lines.files import LogFiles, is_text, name_apart
 from tracekit.inputs.lines.stacks import find_frames
@@ -24,12 +24,11 @@ from tracekit.inputs.lines.table import LineTable, on_one_clock
 from tracekit.inputs.lines.texts import open_texts
 from tracekit.inputs.lines.times import NEVER
 from tracekit.inputs.open.pieces import Text as TextFile
-from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS, has_log_records
+from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.attributes import column_name
 from tracekit.inputs.read.formats.tracing.sampling import stated_sampling
 from tracekit.trace.columns import Column, matching, numbers_of
-from tracekit.trace.provenance.accounts import note_on_left_out_logs
 from tracekit.trace.trace import MAY_BE_TORN, RECORD_KEY, Trace, is_converted
 from tracekit.vocabulary import find_field
 
@@ -214,14 +213,8 @@ def _spell_own_fields(trace: Trace, pers: Sequence[Per]) -> Iterator[pa.Array]:
 
 
 def _describe_losses(trace: Trace) -> str:
-    advice = "analyze the original logs"
-    if note := note_on_left_out_logs(trace.accounts):
-        return f"{note}; {advice}"
-    for account in (one for one in trace.accounts if one.is_converted):
-        if dropped := account.total - account.used:
-            return f"converting {account.source} left out {count(dropped, account.unit)}; {advice}"
-        if any(UNREAD_LOG_RECORDS in note for note in account.notes):
-            return f"converting {account.source} left out its log records; {advice}"
+    if dropped := describe_dropped(trace):
+        return f"{dropped}; analyze the original logs"
     if sampling := stated_sampling(trace):
         return f"the spans are sampled ({sampling})"
     return trace.set_aside.describe_losses() or trace.set_aside.describe_relevant(bool)

@@ -28,6 +28,7 @@ def overwrite(first, second, seen="red"):
 @pytest.mark.slow
 @pytest.mark.parametrize(("first", "second", "if_stale"), [
     ("queued", "pending", UNKNOWN),
+    ("done", "pending", UNKNOWN),
     ("617", "415", UNKNOWN),
     ("212", "503", UNKNOWN),
     ("OK", "pending", HOLDS),

@@ -96,7 +96,7 @@ def _find_sign_of_data(name: str, stated: Sequence[str], column: Callable[[str],
 
     if unknown := [word for word in words if not is_known_outcome(word)]:
         example = shorten(min(unknown), 40)
-        return clean(f'it never says "OK" or the like, and "{example}" is not a known outcome')
+        return clean(f'it never says "OK" or the like, and "{example}" is not a usual outcome')
     is_miss = statuses.map(str.lower).among(("miss",))
     if has_meaning(labels, Meaning.PRESUMED_FAIL)[is_miss].any():
         return "a write that misses a cache can still succeed"

@@ -1,0 +1,37 @@
+"""Says what a converted trace lacks of the lines that a rule would have read."""
+
+from __future__ import annotations
+
+import re
+
+from tracekit.base.words import count
+from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
+from tracekit.trace.columns import Column, matching
+from tracekit.trace.provenance.accounts import LEFT_OUT, note_on_left_out_logs
+from tracekit.trace.trace import Trace
+
+LOSSLESS = ("parquet", "tracekit-jsonl", "tracekit-csv")
+"""The readers that keep every field of a record."""
+
+
+def describe_dropped(trace: Trace) -> str:
+    """Names lines or logs that gave no events when a run was converted, if there were any."""
+    for account in (one for one in trace.accounts if one.is_converted):
+        if dropped := account.total - account.used:
+            return f"{LEFT_OUT}{count(dropped, account.unit)} of {account.source}"
+        if any(UNREAD_LOG_RECORDS in note for note in account.notes):
+            return f"{LEFT_OUT}the log records of {account.source}"
+    return note_on_left_out_logs(trace.accounts)
+
+
+def may_have_logged(trace: Trace, phrase: str) -> bool:
+    """Whether a phrase that matches no event may have been in a line that one was made from."""
+    readers = {account.reader for account in trace.accounts if account.is_converted}
+    if trace.run.is_described or not readers.issubset(LOSSLESS):
+        return True
+    pattern = f"(?i){re.escape(phrase)}"
+    for name, column in trace.columns.items():
+        texts = column.texts if isinstance(column, Column) else None
+        if re.search(pattern, name) or (texts is not None and matching(texts, pattern).any()):
+            return True
+    return False
