@@ -136,6 +136,18 @@ def test_events_in_our_own_format_have_no_wording_to_lose(field, right):
 
 
 @pytest.mark.slow
+def test_a_csv_file_keeps_its_metadata_with_capitals_and_quoted_empty_cells(tmp_path, monkeypatch):
+    case = BY_NAME["control-convert-batches"]
+    monkeypatch.chdir(case["folder"])
+    path = tmp_path / "run.csv"
+    command("convert", *case["run"], "-o", str(path))
+    header, rows = path.read_text().split("\n", 1)
+    rows = rows.replace(",\n", ',""\n')
+    path.write_text(f"{header.upper()}\n{rows}")
+    assert command("analyze", str(path))[0] == UNKNOWN
+
+
+@pytest.mark.slow
 def test_converting_again_forgets_nothing(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(BY_NAME["control-convert-loop-of-errors"]["folder"])
     source = "run.log"

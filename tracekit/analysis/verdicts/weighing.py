@@ -78,8 +78,6 @@ ALWAYS_MATTER = ("f", "smr.command", "raft.vote")
 about."""
 MAX_SIFTED = 10_000
 """Among this many violations of a drafted log, one is looked for that is not in doubt."""
-ADVICE_S = 2.0
-"""The budget for trying a command before it is suggested."""
 MAY_BE_MISREAD = "The log may have been misread"
 
 
@@ -130,8 +128,7 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return reads(result.check, (field,))
 
     def is_confirmed(described: Trace) -> bool:
-        budget_s = min(execution.options.budget_s, ADVICE_S)
-        other = Execution(described, replace(execution.options, budget_s=budget_s))
+        other = Execution(described, execution.options)
         again = weigh(judge(other, {result.check}), other, judge)
         return any(one.violations for one in again if one.check == result.check)
 

@@ -65,7 +65,14 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, ma
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, REQUIRED, Type
 from tracekit.trace.tables.arrow_types import schema_spelling
 from tracekit.trace.tables.row_order import in_written_order
-from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, DIGITS, VALUE_SPELLING, Trace
+from tracekit.trace.trace import (
+    CSV_ESCAPED,
+    CSV_METADATA,
+    DIGITS,
+    OUTCOME_WORD,
+    VALUE_SPELLING,
+    Trace,
+)
 from tracekit.trace.values.long_integers import digit_columns, may_be_rounded
 from tracekit.vocabulary import domain_fields, find_field
 
@@ -73,6 +80,7 @@ NAME = "tracekit-csv"
 PRINTED_ITEM = r"""-?\d+|'[^'"\\]*'"""
 PRINTED_VECTOR = r'"?\[ *\d+ +\d'
 EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
+OWN_COLUMNS = (CSV_ESCAPED, CSV_METADATA, OUTCOME_WORD)
 MAX_HEADER = 1 << 20
 INTEGER = r"^-?(0|[1-9][0-9]{0,18})$"
 NUMBER = r"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$|^-?inf$|^nan$"
@@ -106,7 +114,7 @@ def find_header(data: bytes, limit: int = MAX_HEADER) -> Header | None:
             if not set(REQUIRED) <= set(map(letters_of, cells)):
                 continue
             names = schema_spelling(
-                [cell.strip() for cell in cells], [*FIELD, *domain_fields(), CSV_ESCAPED]
+                [cell.strip() for cell in cells], [*FIELD, *domain_fields(), *OWN_COLUMNS]
             )
             if CSV_ESCAPED in names:
                 names = spreadsheet.unescape(pa.array(names)).to_pylist()
@@ -252,7 +260,10 @@ def _skip_values(problems: dict[str, list[tuple[int, str]]], lines: Int64, rejec
 
 def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
     """Reads what ``convert`` notes in a column of its own if the verdict depends on it."""
-    for row in np.flatnonzero(cells.filled).tolist():
+    has_text = cells.filled
+    if cells.texts is not None:  # Some programs quote every cell, even an empty one.
+        has_text = has_text & (cells.array != cells.code(""))
+    for row in np.flatnonzero(has_text).tolist():
         try:
             metadata.begin(dict(orjson.loads(str(cells.at(row)))), int(lines[row]))
         except (ValueError, TypeError):
