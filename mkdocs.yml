@@ -36,7 +36,7 @@ nav:
       - guides/cluster-down.md
       - guides/orders.md
       - guides/text-logs.md
-      - guides/json-logs.md
+      - guides/tables.md
       - guides/replicated-stores.md
       - guides/pandas.md
       - guides/monitors.md

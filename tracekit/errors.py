@@ -85,7 +85,7 @@ class TracekitError(Exception):
             if text:
                 first, *rest = text.splitlines()
                 lines.append(f"  {label:<{width}} {first}")
-                lines.extend(" " * (width + 3) + line for line in rest)
+                lines.extend(line and " " * (width + 3) + line for line in rest)
         return "\n".join(lines)
 
 

@@ -1,13 +1,14 @@
-"""A price service with a caching bug: ``python prices.py [SEED]`` prints its log as JSON lines.
+"""A price service with a caching bug: ``python prices.py [SEED]`` writes prices.parquet.
 
 Two instances share a database, and each has a cache. The clock is simulated, so a seed always gives
-the same log. The guide "My service logs JSON" finds and repairs the bug.
+the same table. The guide "My program writes a table" finds and repairs the bug.
 """
 
-import json
 import random
 import sys
 from datetime import UTC, datetime, timedelta
+
+import pandas as pd
 
 INSTANCES = ("api-1", "api-2")
 CLIENTS = ("web", "app", "kiosk")
@@ -36,26 +37,28 @@ def main(seed: str = "1") -> None:
     chance = random.Random(int(seed))
     service = Service()
     now = datetime(2026, 3, 4, 10, tzinfo=UTC)
+    rows = []
     for request in range(60):
         instance = chance.choice(INSTANCES)
         product = chance.choice(PRODUCTS)
         if product not in service.database or chance.random() < 0.2:
-            message = "repriced"
+            what = "repriced"
             cents = 100 + request
             service.reprice(instance, product, cents)
         else:
-            message = "quoted"
+            what = "quoted"
             cents = service.quote(instance, product)
         now += timedelta(milliseconds=chance.randint(100, 900))
-        record = {
-            "ts": now.isoformat(timespec="milliseconds"),
-            "msg": message,
-            "client": chance.choice(CLIENTS),
-            "node": instance,
+        row = {
+            "at": now,
+            "what": what,
+            "who": chance.choice(CLIENTS),
+            "via": instance,
             "item": {"sku": product, "cents": cents},
-            "took_ms": chance.randint(2, 9),
+            "ms": chance.randint(2, 9),
         }
-        print(json.dumps(record))
+        rows.append(row)
+    pd.DataFrame(rows).to_parquet("prices.parquet")
 
 
 if __name__ == "__main__":

@@ -68,6 +68,6 @@ def test_a_folder_without_a_manifest_is_refused(tmp_path):
 
 @pytest.mark.usefixtures("in_own_folder")
 def test_each_analysis_of_a_guide_gets_the_files_of_its_step(tmp_path):
-    *_, faulty, repaired = of_page(ROOT / "docs/guides/json-logs.md", tmp_path)
+    _, faulty, repaired, *_ = of_page(ROOT / "docs/guides/tables.md", tmp_path)
     assert worker.analyze(faulty.folder, faulty.arguments)["exit code"] == "1"
     assert worker.analyze(repaired.folder, repaired.arguments)["exit code"] == "0"

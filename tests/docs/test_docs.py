@@ -73,7 +73,7 @@ def test_the_readme_links_to_the_most_common_tasks():
         "reference/log-formats",
         "guides/raft-lab",
         "guides/cluster-down",
-        "guides/json-logs",
+        "guides/tables",
         "guides/pandas",
         "getting-started/report",
         "guides/pytest",

@@ -20,7 +20,7 @@ from tests.inputs.read.descriptions.support import (
     verdict,
     write,
 )
-from tracekit.inputs.read.descriptions.templates import fixed_words
+from tracekit.inputs.read.descriptions.matching.templates import fixed_words
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.recognize.choice import ByLines, as_options
 from tracekit.registry import find_check
@@ -367,7 +367,7 @@ def test_the_shortcuts_for_long_logs_overlook_no_torn_line(name, monkeypatch):
     for threshold in (
         "parse.regex.prefilter.PREFILTER_FROM",
         "parse.regex.runs.KERNEL_FROM",
-        "read.descriptions.matching.SLICE",
+        "read.descriptions.matching.lines.SLICE",
         "read.descriptions.account.MANY_ROWS",
     ):
         monkeypatch.setattr(f"tracekit.inputs.{threshold}", 0)

@@ -223,14 +223,16 @@ class Analyst:
         if error.code not in NOT_UNDERSTOOD:
             return False
         from tracekit.analysis.summary.model import TROUBLE
-        from tracekit.analysis.summary.unread import add_lines, summarize_files
+        from tracekit.analysis.summary.unread import add_lines, is_shown_as_table, summarize_files
 
         files = self._files.paths
-        summary = summarize_files(files[path] for path in paths if path in files)
+        logs = [files[path] for path in paths if path in files]
+        summary = summarize_files(logs)
         is_unknown = error.kind is ErrorKind.UNKNOWN_FORMAT
         if is_unknown:
             self.unread_summary = summary
-        add_lines(error, summary if is_unknown else summary.only(*TROUBLE), stall)
+        needs_all = is_unknown and not is_shown_as_table(error, logs)
+        add_lines(error, summary if needs_all else summary.only(*TROUBLE), stall)
         return True
 
     def _read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:

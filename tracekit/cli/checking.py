@@ -16,6 +16,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import NOT_CHECKED, without_digests
 from tracekit.base import shell
 from tracekit.base.memory import limited_to
+from tracekit.base.statements import Why, has_code
 from tracekit.base.words import clean, count
 from tracekit.cli.delivery import Delivery, Report, collect_error, warn
 from tracekit.cli.text import (
@@ -215,9 +216,12 @@ def _select_unknown_logs(inputs: Inputs, sources: Files) -> dict[str, TracekitEr
     }
     if not errors:
         return {}
+    from tracekit.analysis.summary.unread import is_shown_as_table
     from tracekit.cli.unchecked import are_logs
 
-    return errors if are_logs([sources.paths[path] for path in errors]) else {}
+    files = [sources.paths[path] for path in errors]
+    are_tables = any(is_shown_as_table(error, files) for error in errors.values())
+    return errors if not are_tables and are_logs(files) else {}
 
 
 def check_followed(
@@ -260,15 +264,17 @@ def _warn_about_inputs(
 
 
 def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> None:
-    """Shows the shapes of the logs whose drafts decide nothing.
+    """Shows the tables, or the shapes of the logs, whose drafts decide nothing.
 
     That is not needed where READ has already shown lines to start from.
     """
     logs = []
+    misread = []
     for run in runs:
         drafts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
         if run.result.verdict is not Verdict.UNKNOWN or not drafts:
             continue
+        from tracekit.inputs.recognize.overview import survey_tables
         from tracekit.inputs.recognize.suggestions import LogShapes
 
         own = [files[path] for path in run.files if path in files]
@@ -281,6 +287,17 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
         has_shown_lines = has_templates and not is_fruitless_draft(run.result)
         if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):
             logs += own
+        if checked_nothing or _is_misread(run.result):
+            misread += own
 
-    if logs and (log_shapes := LogShapes(logs)).shapes:
+    if misread and (overview := survey_tables(misread)):
+        warn(f"\n{overview}")
+    elif logs and (log_shapes := LogShapes(logs)).shapes:
         warn(f"\n{log_shapes.as_options()}")
+
+
+def _is_misread(result: RunResult) -> bool:
+    """Whether a draft has an open question, or has not understood rows that may matter."""
+    if any(has_code(check.reasons, Why.OPEN_QUESTION) for check in result.required):
+        return True
+    return any(shape.fields for account in result.trace.accounts for shape in account.shapes)

@@ -29,6 +29,8 @@ from tracekit.results import Verdict
 
 MAX_NAMES = 56
 SAMPLE = 5
+MIN_ROOM = 16
+"""The lines that a summary keeps beside a long table."""
 FRAME = 4
 """The empty lines between the blocks, and the last line."""
 
@@ -63,9 +65,10 @@ class UncheckedLogs:
     def advice(self) -> str:
         """How to get a verdict."""
         shapes = LogShapes(choose_logs(self.paths), BYTES_FOR_OPTIONS)
-        per = suggest_per(shapes.first_lines(SAMPLED_LINES))
+        advice = self._suggest_lines(shapes)
+        per = "" if " --per " in advice else suggest_per(shapes.first_lines(SAMPLED_LINES))
         by_id = per and f"To follow each id through the logs: {shell.quoted('--per', per)}"
-        return "\n".join(filter(None, [by_id, self._suggest_lines(shapes)]))
+        return "\n".join(filter(None, [by_id, advice]))
 
     def _suggest_lines(self, shapes: LogShapes) -> str:
         if not self.runs:
@@ -77,7 +80,7 @@ class UncheckedLogs:
         """Prints the summary and the advice, to standard error if a file was unreadable."""
         head = self._introduce()
         advice = self.advice.splitlines()
-        room = SCREEN - FRAME - len(head) - len(advice)
+        room = max(SCREEN - FRAME - len(head) - len(advice), MIN_ROOM)
         rows = lay_out(self.summary, width(), None if delivery.verbose else room)
         blocks = ["\n".join(block) for block in (head, rows, map(clean, advice))]
         self._print("\n\n".join(filter(None, blocks)), delivery)

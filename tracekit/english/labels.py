@@ -57,6 +57,13 @@ LONG_FIELD_NAMES = {
     "txn": "txn?|transaction",
 }
 """By field, an expression for the words that spell it out, if the field's name is a short form."""
+KIND_NAMES = [
+    *("event", "eventtype", "eventname", "action", "op", "operation", "what", "kind", "type"),
+    *("ev", "evt", "step", "f", "method", "verb", "msg", "message", "name"),
+]
+"""What tables call the column that says what happened, the likeliest first."""
+OTHER_MOMENT = "(?i)creat|start|placed|deadline|expir|due|until"
+"""Is found in the name of a time that need not be that of its row."""
 RESULT_NAMES = {"result", "res", "ret", "reply", "response", "resp"}
 STATUS_NAMES = {"status", "code"}
 ERROR_NAMES = {"error", "err", "errno", "exception"}

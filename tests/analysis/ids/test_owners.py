@@ -56,8 +56,9 @@ def test_equal_numbers_do_not_link_two_keys():
 def test_a_json_array_is_read_record_by_record(indent):
     records = [{"msg": "charged", "job": job} for job in (7, 8, 8.0)]
     assert outcome(json.dumps(records, indent=indent), ONCE, per="job") == "8"
+    assert outcome(json.dumps({"events": records}, indent=indent), ONCE, per="job") == "8"
     for text in (
-        json.dumps({"events": records}, indent=indent),
+        json.dumps({"job": 1, "events": records}, indent=indent),
         json.dumps(records, indent=indent)[:-9],
     ):
         with pytest.raises(tracekit.TracekitError, match="one record per line"):

@@ -14,7 +14,7 @@ from click.testing import CliRunner
 
 import tracekit
 from tracekit.cli.main import tracekit_command
-from tracekit.inputs.read.descriptions.templates import compile_line
+from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.drafts.line_shapes import find_shapes
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
@@ -172,7 +172,7 @@ def test_a_skipped_file_is_not_surveyed(tmp_path, monkeypatch):
 def test_only_a_json_log_is_sent_to_the_json_guide(tmp_path, log, is_json):
     (tmp_path / "a.log").write_text(log)
     advice = LogShapes([tmp_path / "a.log"]).as_options()
-    assert ("tracekit explain json-logs" in advice) == is_json
+    assert ("tracekit explain tables" in advice) == is_json
 
 
 def suggest(folder, lines):

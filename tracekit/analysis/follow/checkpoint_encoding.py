@@ -40,7 +40,7 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     CheckResult: ("later_than", "next_lines"),
     Account: ("templates", "run_bounds", "is_converted"),
     Shape: ("likeness", "breaks_at"),
-    TemplateUse: ("tails",),
+    TemplateUse: ("tails", "basis"),
     Run: ("spelling_matters",),
     Violation: ("other_lines",),
 }

@@ -6,7 +6,7 @@ rules.py       parses ``--rule``
 reading.py     makes runs of files that need no format
 journal.py     the lines and spans of a run, on one clock
 sources.py     fills a journal from logs and events
-documents.py   splits a JSON array into records
+tables.py      finds the records of a table, and their times
 owners.py      which lines belong to which id
 labels.py      names the step that each line records
 stories.py     each id's lines, and the groups of ids with the same steps

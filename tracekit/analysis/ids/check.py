@@ -22,6 +22,7 @@ from tracekit.analysis.ids.stories import Stories
 from tracekit.analysis.ids.suggesting import SAMPLED_LINES, suggest_per
 from tracekit.analysis.result import RunResult
 from tracekit.base import shell
+from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, trace_as_read
 from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
@@ -67,7 +68,9 @@ def check_with_ids(
 
     find_lines = cache(partial(StepLines, stories))
     checks = list(result.checks)
+    time_notes = (log.cells.time_note for log in stories.journal.logs if log.cells)
     assumptions = list(result.rests_on)
+    assumptions += [Statement(Assumed.READER, note) for note in time_notes if note]
     all_steps = []
     for done, (name, rule) in enumerate(rules.items(), 1):
         if progress:

@@ -2,20 +2,45 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY
 from functools import cached_property
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
+from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, inverse_permutation
 from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.files import as_quoted
 from tracekit.inputs.lines.table import LineTable
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.records.table import RecordTable
 
 LOGGING_DELAY_NS = 25_000_000
 """A program may log a step this long after it has taken it, as a producer does after a send."""
+
+
+@immutable
+class LogCells:
+    """The cells of a log that is a table.
+
+    Attributes
+    ----------
+    rows: for each line, its row in `records`.
+    unit: what the lines' numbers count.
+    time_note: a clause that says which column has the times.
+    """
+
+    records: RecordTable
+    rows: Int64
+    unit: str
+    time_note: str = ""
+
+    def column(self, name: str) -> Values:
+        """Returns the cell of each line."""
+        return self.records.cells(name).take(self.rows)
 
 
 @immutable
@@ -48,6 +73,7 @@ class ServiceLog:
     is_torn: bool = False
     losses: str = ""
     lacks_wording: bool = False
+    cells: LogCells | None = None
 
     @cached_property
     def is_in_order(self) -> bool:
@@ -150,6 +176,23 @@ class Journal:
     def numbers(self) -> Int64:
         """The number of each row's line in its file."""
         return np.abs(self._gather([log.table.numbers for log in self.logs]))
+
+    @cached_property
+    def tables(self) -> list[RecordTable]:
+        """The records of the logs that have some."""
+        return list(dict.fromkeys(log.cells.records for log in self.logs if log.cells))
+
+    def ask_tables(self, ask: Callable[[RecordTable], NDArray[Any]]) -> Int64:
+        """Returns, for each row, what a function says about it in its table, or else 0."""
+        answers = {records: ask(records) for records in self.tables}
+        return self._gather(
+            [
+                answers[log.cells.records][log.cells.rows]
+                if log.cells
+                else np.zeros(len(log.table), np.int64)
+                for log in self.logs
+            ]
+        )
 
     def _gather(self, by_log: Sequence[Int64 | Bool]) -> Int64:
         starts = np.cumsum([0, *map(len, by_log)])

@@ -64,7 +64,9 @@ class Judge:
         self.steps = steps
         self.settings = settings
         losses = (Statement(Why.INPUT_SKIPPED, log.losses) for log in self.journal.logs)
-        self.gap = next(filter(None, losses), None) or self._find_lost_phrase()
+        self.gap = (
+            next(filter(None, losses), None) or self._find_lost_phrase() or self._find_damaged()
+        )
         self.lines = steps[0].mentions
         self.partners = steps[-1].mentions
         self.findings = Findings(stories, rule, steps, options.listed)
@@ -109,13 +111,24 @@ class Judge:
                 return Statement(Why.INPUT_SKIPPED, text)
         return None
 
+    def _find_damaged(self) -> Statement | None:
+        rows = [row for step in self.steps for row in step.damaged[:1]]
+        if not rows:
+            return None
+        return Statement(Why.INPUT_SKIPPED, f"the record at {self._cite(rows[0])} is damaged")
+
+    def _can_only_help(self, step: StepLines) -> bool:
+        """Whether more lines of a step could not break the rule, as with the B that must follow."""
+        needs_partner = self.rule.form in (Form.FOLLOWED_BY, Form.ONLY_AFTER)
+        return needs_partner and step is not self.steps[0] and bool(step.mentions)
+
     def _question_step(self, step: StepLines, may_match_nothing: bool) -> None:
         block_pass = self.findings.block_pass
         for phrase, near in step.near_spellings.items():
             block_pass(
                 Statement(Why.NOTHING_EXAMINED, f'no line has "{phrase}"; did you mean "{near}"?')
             )
-        if len(step.strays):
+        if len(step.strays) and not self._can_only_help(step):
             lines = count(len(step.strays), "line")
             text = f"{step.name} is in {lines} without a known id, such as {self._cite(step.strays[0])}"
             is_torn = step.strays[0] in self.journal.torn_rows

@@ -12,22 +12,26 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.analysis.ids.journal import Journal
+from tracekit.base.arrays import Int64
 from tracekit.english.grammar import PREPOSITION
 from tracekit.english.labels import LABELLED_OUTCOME, WRITER_TAGS
+from tracekit.inputs.lines.levels import IN_CAPITALS
 from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.records.roles import find_kind, names_kind
+from tracekit.inputs.read.records.table import RecordTable
 
 MAX_WORDS = 5
 MAX_VARIANTS = 12
 """If more words than this follow the same words, they are values, such as customers' names."""
 
-_LEVEL = "TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|CRITICAL|FATAL"
+_MESSAGE_KEYS = (*MESSAGE_KEYS, "@mt", "body", "step", "action")
 _MESSAGES = [
-    rf'(?i)(?:^|[\s"]){key}(?:": ?|=)(?P<text>"(?:[^"\\]|\\.)*"|\w+)'
-    for key in (*MESSAGE_KEYS, "@mt", "body", "step", "action")
+    rf'(?i)(?:^|[\s"]){key}(?:": ?|=)(?P<text>"(?:[^"\\]|\\.)*"|\w+)' for key in _MESSAGE_KEYS
 ]
 _WITHOUT_HEADER = {
-    rf"^.{{0,120}}?\b(?:{_LEVEL})\b(?::[\w.]+:|[^\s\[,;]*)": "",
+    rf"^.{{0,120}}?\b(?:{IN_CAPITALS})\b(?::[\w.]+:|[^\s\[,;]*)": "",
     r"^[^:]{0,40}\d:\d\d:\d\d[^\s,;]*": "",
     r"[,;|\t]": " ",
 }
@@ -67,9 +71,25 @@ def label_shapes(lines: pa.Array, shapes: Values) -> Values:
     return Values.of_texts(labels).take(shapes.codes)
 
 
+def label_kinds(journal: Journal) -> Values:
+    """Returns the kind of each row of a table that has a column for that, and no messages."""
+    labels: list[str] = []
+
+    def number_kinds(records: RecordTable) -> Int64:
+        has_messages = records.is_json and not set(_MESSAGE_KEYS).isdisjoint(records.names)
+        name = None if has_messages else find_kind(records)
+        kinds = records.cells(name) if name and names_kind(name) else Values.absent(len(records))
+        numbers = np.where(kinds.present, kinds.codes + len(labels) + 1, 0)
+        labels.extend(kinds.labels)
+        return numbers
+
+    codes = journal.ask_tables(number_kinds) - 1
+    return Values.of(codes.astype(np.int32), labels)
+
+
 def find_tags(lines: pa.Array) -> pa.Array:
     """Returns the first thing in each line that may name its process, thread or logger."""
-    bare = _rewrite(lines, {rf"[\d/T-]* ?\d+:\d\d:\d\d[\d.,:Z+-]*|\b(?:{_LEVEL})\b": ""})
+    bare = _rewrite(lines, {rf"[\d/T-]* ?\d+:\d\d:\d\d[\d.,:Z+-]*|\b(?:{IN_CAPITALS})\b": ""})
     return pc.coalesce(*(_extract(bare, tag) for tag in WRITER_TAGS)).fill_null("")
 
 

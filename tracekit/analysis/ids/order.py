@@ -99,9 +99,13 @@ class Order:
         else:
             is_close = self._in_own_log(self._find_row_after(-self.slack_ns - 1), rows)
             nearest -= 1
-        is_close &= is_broken
+        # Several processes may append to a log. A table without times has only its rows' order.
+        is_in_table = self.journal.spread(
+            [bool(log.cells and not log.cells.records.is_json) for log in self.journal.logs]
+        )
+        is_close &= is_broken & (self.journal.is_timed | (is_in_table == 0))[rows]
         others = self._by_strand[nearest[is_close]] % (1 << ROW_BITS)
-        tags = (find_tags(self.journal.messages.take(some)) for some in (rows[is_close], others))
+        tags = (find_tags(self.journal.texts.take(some)) for some in (rows[is_close], others))
         is_close[is_close] = numbers_of(pc.not_equal(*tags))
         return is_close
 

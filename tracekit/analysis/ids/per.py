@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 import numpy as np
 import pyarrow as pa
@@ -13,7 +14,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.english.absence import NO_ID
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.regex.captures import extract_groups
-from tracekit.inputs.read.descriptions import templates
+from tracekit.inputs.read.descriptions.matching import templates
 from tracekit.inputs.read.language.line import Line
 from tracekit.trace.columns import matching, numbers_of
 
@@ -91,6 +92,24 @@ def spell_key(key: str) -> str:
     joint = f"(?:[_.-]?|{_INTO_OBJECT})" if "." in key else "[_.-]?"
     spelled = joint.join("".join(map(_in_any_case, word)) for word in words if word)
     return "_" * (len(key) - len(key.lstrip("_"))) + spelled
+
+
+def append_pairs(texts: pa.Array, pairs: Sequence[tuple[str, pa.Array]]) -> pa.Array:
+    """Appends ``key="value"`` to each line that has a value, so that `Per.read` finds it."""
+    spelled = [
+        concatenate(f' {key}="', pc.replace_substring(values, '"', ""), '"').fill_null("")
+        for key, values in pairs
+    ]
+    return concatenate(texts, *spelled) if spelled else texts
+
+
+def concatenate(*parts: pa.Array | str) -> pa.Array:
+    """Joins strings row by row."""
+    typed = [
+        pa.scalar(part, pa.large_string()) if isinstance(part, str) else part
+        for part in (*parts, "")
+    ]
+    return pc.binary_join_element_wise(*typed)
 
 
 def _in_any_case(character: str) -> str:

@@ -11,12 +11,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-import numpy as np
-
+from tracekit.analysis.ids.tables import is_plain_parquet
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing
+from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.lines.files import choose_logs, is_text
 from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.text import head_of
@@ -24,8 +24,8 @@ from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.recognize.detection import is_declared, own_reader, recognise
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.runs import ALWAYS_RECORDINGS, Inputs
+from tracekit.inputs.whole.table_file import is_only_for_ids, without_events
 from tracekit.trace.parquet import MAGIC
-from tracekit.trace.trace import Trace
 
 LOG_SUFFIXES = {".log", ".out", ".err", *ALWAYS_RECORDINGS}
 MAX_BYTES = 2 * 10**9
@@ -83,6 +83,7 @@ def _group(paths: Sequence[str], config: Config) -> list[list[str]]:
 
 
 def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> Inputs:
+    files = replace(files, paths={path: as_file(file) for path, file in files.paths.items()})
     logs = set(choose_logs(map(existing, files.paths.values())))
     own = {}
     formatted = []
@@ -90,7 +91,7 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
         has_format = _has_format(file)
         if has_format or file in logs or path in files.named or is_surely_log(file):
             own[path] = file
-            if has_format or config.settings(path).from_ or not is_text(file):
+            if has_format or _needs_events(file, config.settings(path)):
                 formatted.append(path)
     _require_room(list(own.values()), room)
 
@@ -100,7 +101,7 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
             replace(config, given={**config.given, "join": True}),
         )
     else:
-        inputs = Inputs({_without_events(list(own.values())): ()})
+        inputs = Inputs({without_events(list(own.values())): ()})
     inputs.skipped = {
         path: "it does not look like a log; name it to include it"
         for path in files.paths
@@ -121,9 +122,18 @@ def is_surely_log(file: Path) -> bool:
 def _has_format(file: Path) -> bool:
     """Whether a file is a recording with checks of its own, and not just a table or a log."""
     head = head_of(file)
-    if head.startswith(MAGIC) or own_reader(file, head):
+    if head.startswith(MAGIC):
+        return not is_plain_parquet(file)
+    if own_reader(file, head):
         return True
     return is_declared(file) and recognise(file, head) is not None
+
+
+def _needs_events(file: Path, settings: Settings) -> bool:
+    """Whether a file without a format is read for the other checks too."""
+    if is_plain_parquet(file):
+        return not is_only_for_ids(file, settings)
+    return bool(settings.from_) or not is_text(file)
 
 
 def _require_room(files: Sequence[Path], room: int) -> None:
@@ -139,11 +149,3 @@ def _require_room(files: Sequence[Path], room: int) -> None:
             found=f"logs that need about {size(needed)}, with {size(room)} available",
             help="raise --max-memory, or check a shorter period",
         )
-
-
-def _without_events(files: Sequence[Path]) -> Trace:
-    names = ", ".join(dict.fromkeys(file.name for file in files))
-    path = str(files[0].parent / names)
-    return Trace(
-        (), 0, np.empty(0, np.int32), np.empty(0, np.int64), np.empty(0, np.int8), path=path
-    )

@@ -9,6 +9,7 @@ from enum import StrEnum
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import parse_duration
 from tracekit.errors import TracekitError
+from tracekit.inputs.read.records.selectors import CONDITIONS
 
 MAX_DEADLINE_S = 10**9
 
@@ -26,7 +27,7 @@ class Form(StrEnum):
     NEVER = "never A"
 
 
-_PHRASE = r"""(?:"\s*[^"\s][^"]*"|'\s*[^'\s][^']*'|[^\s"']+)"""
+_PHRASE = rf"""(?:{CONDITIONS}(?!\S)|"\s*[^"\s][^"]*"|'\s*[^'\s][^']*'|[^\s"']+)"""
 _STEP = rf"{_PHRASE}(?:\s+or\s+{_PHRASE})*"
 _DEADLINE = r"(?:\s+within\s+(?P<within>.+))?"
 
@@ -91,7 +92,7 @@ def _parse_deadline(within: str, rule: str) -> int:
 
 def _refuse(summary: str, text: str) -> TracekitError:
     forms = [f"{form} [within 30s]" if form is Form.FOLLOWED_BY else form for form in Form]
-    advice = 'A and B are each a word, a "quoted phrase", or several joined by or'
+    advice = 'A and B are each a word, a "quoted phrase", COLUMN=VALUE, or several joined by or'
     return TracekitError(
         "TK333",
         summary,

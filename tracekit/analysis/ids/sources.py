@@ -13,10 +13,10 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.ids.converted import describe_dropped
-from tracekit.analysis.ids.documents import split_records
-from tracekit.analysis.ids.journal import Journal, ServiceLog, is_in_order
-from tracekit.analysis.ids.per import Per, parse_per, spell_key
-from tracekit.base.arrays import Int64, combine_codes, order_by
+from tracekit.analysis.ids.journal import Journal, LogCells, ServiceLog, is_in_order
+from tracekit.analysis.ids.per import Per, append_pairs, concatenate, parse_per, spell_key
+from tracekit.analysis.ids.tables import OpenLog, is_plain_parquet, open_parquet_log, open_text_log
+from tracekit.base.arrays import Int64, combine_codes, order_by, unique
 from tracekit.inputs.find.process_names import name_files
 from tracekit.inputs.lines.files import LogFiles, is_text, name_apart
 from tracekit.inputs.lines.stacks import find_frames
@@ -28,26 +28,31 @@ from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.attributes import column_name
 from tracekit.inputs.read.formats.tracing.sampling import stated_sampling
+from tracekit.inputs.read.records.table import RecordTable
+from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import Column, matching, numbers_of
+from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import MAY_BE_TORN, RECORD_KEY, Trace, is_converted
 from tracekit.vocabulary import find_field
 
 SAMPLE = 200
 WRITER_KEYS = ("service.instance.id", "service.name", "service", "app", "hostname", "host")
 """A file that several services share names the writer of each line by one of these."""
+TAG_KEYS = ("pid", "process", "thread", "logger")
+"""These tell apart the processes of one writer."""
 TEXT = pa.large_string()
 
 
 class _File(NamedTuple):
     writer: str
-    table: LineTable
+    rows: OpenLog
     is_torn: bool
     losses: str
 
 
 def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
     """Returns all that a run has logged. Raises TracekitError if a file cannot be read whole."""
-    paths = list(filter(is_text, trace.files))
+    paths = [path for path in trace.files if is_text(path) or is_plain_parquet(path)]
     logs: list[ServiceLog] = []
     has_spans = "span.name" in trace
     is_all_text = 0 < len(paths) == len(trace.files)
@@ -57,31 +62,45 @@ def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
         with_events = {Path(one.source).name for one in trace.accounts if not one.is_converted}
         paths = [path for path in paths if path.name not in with_events or has_log_records(path)]
 
-    files = list(_open_files(trace, paths))
+    files = list(_open_files(trace, paths, pers))
     other_ends = [log.end_ns for log in logs if log.is_timed.all()]
-    all_times = on_one_clock([file.table for file in files], other_ends) if files else []
+    all_times = on_one_clock([file.rows.lines for file in files], other_ends) if files else []
     for file, times in zip(files, all_times, strict=True):
-        logs += _split_by_writer(file, times, pers)
+        logs += _split_by_writer(file, times)
     return Journal.merge(logs)
 
 
-# Text logs
+# Text logs and tables
 
 
-def _open_files(trace: Trace, paths: Sequence[Path]) -> Iterator[_File]:
+def _open_files(trace: Trace, paths: Sequence[Path], pers: Sequence[Per]) -> Iterator[_File]:
     writers = name_files(paths, join=True)
     has_runs = any(account.run_bounds for account in trace.accounts)
+    keys = (*WRITER_KEYS, *TAG_KEYS)
     for path, name in name_apart(paths).items():
+        if not is_text(path):
+            rows = open_parquet_log(path, name, pers, keys)
+            yield _File(writers[str(path)], _of_own_run(rows, trace), is_torn=False, losses="")
+            continue
         torn_line = _find_torn_line(path)
         if has_runs:
             texts = {name: LogFiles(trace).own_text(path)}
         else:
             texts = open_texts(path, name, is_whole=True)
         for log, text in texts.items():
-            table = split_records(text.oldest_first().whole())
+            rows = open_text_log(text, pers, keys)
             writer = writers[str(path)] if log == name else log.removesuffix(f" in {name}")
-            if table:
-                yield _File(writer, table, table.numbers[-1] == torn_line, text.losses)
+            if rows.lines:
+                yield _File(writer, rows, rows.lines.numbers[-1] == torn_line, text.losses)
+
+
+def _of_own_run(rows: OpenLog, trace: Trace) -> OpenLog:
+    for account in trace.accounts:
+        if account.run_bounds and account.source == rows.lines.file:
+            numbers = np.abs(rows.lines.numbers)
+            is_own = (account.run_bounds[0] <= numbers) & (numbers < account.run_bounds[-1])
+            return rows.take(np.flatnonzero(is_own))
+    return rows
 
 
 def _find_torn_line(path: Path) -> int | None:
@@ -96,22 +115,24 @@ def _find_torn_line(path: Path) -> int | None:
     return None if text.ends_with_feed else text.lines
 
 
-def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator[ServiceLog]:
-    table = file.table
-    texts = _name_columns(table.texts, pers)
+def _split_by_writer(file: _File, times: Int64) -> Iterator[ServiceLog]:
+    table = file.rows.lines
     is_kept = ~find_frames(table.texts, table.heads)
-    is_kept[0] = texts is table.texts  # Otherwise it is a header.
+    is_kept[0] = True
     kept = np.flatnonzero(is_kept)
-    names, writer = _find_writers(table, file.writer)
+    names, writer = _find_writers(file.rows, file.writer)
     is_timed = table.times.utc[table.heads] != 0
+    if file.rows.cells and not is_timed.any() and _has_one_order(file.rows.cells, writer):
+        writer[:] = 0
     ends_together = is_in_order(times)
 
     for own in _partition(kept, writer[kept]):
-        lines = table if len(own) == len(table) else table.take(own)
+        rows = file.rows if len(own) == len(table) else file.rows.take(own)
         yield ServiceLog(
             writer=names[writer[own[0]]],
-            table=lines,
-            texts=lines.texts if texts is table.texts else texts.take(own),
+            table=rows.lines,
+            texts=rows.texts,
+            cells=rows.cells,
             times=times[own],
             is_timed=is_timed[own],
             parents=np.searchsorted(own, table.heads[own]),
@@ -122,35 +143,24 @@ def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator
         )
 
 
-def _find_writers(table: LineTable, default: str) -> tuple[list[str], Int64]:
+def _find_writers(log: OpenLog, default: str) -> tuple[list[str], Int64]:
     """Returns the names of a file's writers, and that of each line as an index."""
-    sample = table.texts.take(np.linspace(0, len(table) - 1, SAMPLE).astype(np.int64))
+    table = log.lines
+    sample = log.texts.take(np.linspace(0, len(table) - 1, SAMPLE).astype(np.int64))
     writer = np.zeros(len(table), np.int64)
     for key in map(parse_per, WRITER_KEYS):
         if matching(sample, key.hint).mean() > 0.9 and len(key.read(sample)[1].unique()) > 1:
-            rows, values = key.read(table.texts)
+            rows, values = key.read(log.texts)
             names = Values.of_texts(values)
             writer[rows[::-1]] = names.codes[::-1] + 1
             return [default, *names.distinct.to_pylist()], writer[table.heads]
     return [default], writer
 
 
-def _name_columns(lines: pa.Array, pers: Sequence[Per]) -> pa.Array:
-    """If the lines are a table with a header, appends ``key="cell"`` for each key of ``--per``."""
-    header = lines[0].as_py()
-    if not re.fullmatch(r'[\w .@"-]*(?:[,;\t|][\w .@"-]*)+', header):
-        return lines
-    separator = max(",;\t|", key=header.count)
-    cell = rf'(?:"[^"]*")+|[^{separator}]*'
-    pairs = []
-    for at, name in enumerate(header.split(separator)[:SAMPLE]):
-        for per in pers:
-            if re.fullmatch(spell_key(per.text), name.strip('" ').replace(" ", "_")):
-                cells = pc.extract_regex(
-                    lines, rf"^(?:(?:{cell})[{separator}]){{{at}}}(?P<cell>{cell})"
-                )
-                pairs.append(_as_pair(per.text, cells.flatten()[0]))
-    return _concatenate(lines, *pairs) if pairs else lines
+def _has_one_order(cells: LogCells, writer: Int64) -> bool:
+    """Whether a table without times is in order, as opposed to one JSON log after another."""
+    take_turns = np.count_nonzero(np.diff(writer)) >= len(unique(writer))
+    return bool(take_turns) or not cells.records.is_json
 
 
 # Spans and other events
@@ -171,9 +181,9 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
     names = pc.coalesce(*(_texts(trace, name) for name in ("span.name", "name", "f"))).fill_null("")
     lacks_wording = "line" in trace and "span.name" not in trace
     if lacks_wording and is_converted(trace):
-        names = _concatenate(names, *_spell_own_fields(trace, pers))
-    pairs = [_as_pair(per.text, _read_field(trace, per.text)) for per in pers if per.is_key]
-    texts = _concatenate(names, *pairs)
+        names = concatenate(names, *_spell_own_fields(trace, pers))
+    pairs = [(per.text, _read_field(trace, per.text)) for per in pers if per.is_key]
+    texts = append_pairs(names, pairs)
     sources = _values(trace, "source")
     lines = _numbers(trace, "line", 0)
     # A span is exported when it ends, so one that began shortly before the end may be missing.
@@ -200,6 +210,18 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
         )
 
 
+def as_records(trace: Trace, names: Sequence[str]) -> RecordTable:
+    """Returns some columns of the events. A converted log has only its own, and not the schema's."""
+    columns = {name: Values.of_texts(_read_field(trace, name)) for name in names}
+    columns["process"] = Values.of(trace.process, list(trace.processes))
+    columns["kind"] = Values.of(trace.kind.astype(np.int32), list(KINDS))
+    if is_converted(trace) and "line" in trace and "span.name" not in trace:
+        columns = {name: _values(trace, RECORD_KEY + name) for name in names}
+    filled = [name for name, values in columns.items() if values.present.any()]
+    table = LogTable(np.arange(len(trace)), pa.nulls(len(trace)), columns)
+    return RecordTable(table, filled, np.ones(len(trace), np.bool_))
+
+
 def _spell_own_fields(trace: Trace, pers: Sequence[Per]) -> Iterator[pa.Array]:
     """Yields the strings that a converted line has kept, such as ``status=refunded``."""
     for name, column in trace.columns.items():
@@ -209,7 +231,7 @@ def _spell_own_fields(trace: Trace, pers: Sequence[Per]) -> Iterator[pa.Array]:
         if is_own and not is_id and isinstance(column, Column) and column.texts is not None:
             # The name of a placeholder was not in the line, so no step may match it.
             label = f" {key}=" if name.startswith(RECORD_KEY) else " "
-            yield _concatenate(label, _texts(trace, name)).fill_null("")
+            yield concatenate(label, _texts(trace, name)).fill_null("")
 
 
 def _describe_losses(trace: Trace) -> str:
@@ -244,15 +266,6 @@ def _numbers(trace: Trace, name: str, otherwise: int) -> Int64:
     if column is None:
         return np.full(len(trace), otherwise)
     return np.where(column.filled, column.array.astype(np.int64), otherwise)
-
-
-def _as_pair(key: str, values: pa.Array) -> pa.Array:
-    return _concatenate(f' {key}="', pc.replace_substring(values, '"', ""), '"').fill_null("")
-
-
-def _concatenate(*parts: pa.Array | str) -> pa.Array:
-    typed = [pa.scalar(part, TEXT) if isinstance(part, str) else part for part in (*parts, "")]
-    return pc.binary_join_element_wise(*typed)
 
 
 def _partition(rows: Int64, codes: Int64) -> list[Int64]:

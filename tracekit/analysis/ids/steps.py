@@ -3,21 +3,35 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from functools import cached_property
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.analysis.ids.journal import Journal
 from tracekit.analysis.ids.rules import Step, spell_step
+from tracekit.analysis.ids.sources import as_records
 from tracekit.analysis.ids.stories import Stories
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.spelling import is_near_miss
 from tracekit.base.words import count
 from tracekit.english.grammar import DONE_BEFORE, IS_FALSE, NEGATION
+from tracekit.inputs.read.records.selectors import (
+    Selector,
+    as_name,
+    as_whole_value,
+    hide_names,
+    parse_members,
+    parse_selector,
+    spell_condition,
+)
+from tracekit.inputs.read.records.table import RecordTable
 from tracekit.trace.columns import matching
 
 SHOWN_WORDINGS = 3
+MAX_COMPARED = 1000
 _FRAME = r"""\\n(?: +File (?:[^\\"]|\\[^n]|\\n {4})*|(?: +|\\t)at [^\\"]*)"""
 """Matches the program's code in a stack trace that is a JSON string."""
 
@@ -31,6 +45,7 @@ class StepLines:
     strays: those without an id.
     denials: those that only say that it did not happen, as ``not charged`` does. They do not count.
     unmatched: the phrases that are in no line.
+    damaged: the lines that may be records with its cells, but cannot be read.
     """
 
     def __init__(self, stories: Stories, step: Step, *, is_counted: bool) -> None:
@@ -39,16 +54,19 @@ class StepLines:
         self.step = step
         self.name = spell_step(step)
         self.unmatched: list[str] = []
+        self.damaged = np.zeros(0, np.int64)
         journal = stories.journal
         denial = f"(?:{NEGATION}|{DONE_BEFORE})" if is_counted else NEGATION
 
         has_phrase = np.zeros(len(journal), np.bool_)
         is_step = has_phrase.copy()
         for phrase in step:
-            rows = np.flatnonzero(matching(journal.messages, _as_whole_words(phrase)))
+            is_selected, may_be_text = self._select(phrase)
+            rows, lines = _find_text(journal, phrase, may_be_text)
             has_phrase[rows] = True
-            is_step[rows] |= _affirms(journal.messages.take(rows), phrase, denial)
-            if not len(rows):
+            is_step[rows] |= _affirms(lines, phrase, denial)
+            is_step |= is_selected
+            if not len(rows) and not is_selected.any():
                 self.unmatched.append(phrase)
 
         self.denials = np.flatnonzero(has_phrase & ~is_step)
@@ -58,6 +76,29 @@ class StepLines:
             is_step &= ~(journal.is_continuation & (is_step & has_id)[journal.parents])
         self.mentions = stories.mentions[is_step[stories.mentions.rows]]
         self.strays = np.flatnonzero(is_step & (stories.owners.count_ids() == 0))
+
+    def _select(self, phrase: str) -> tuple[Bool, Bool]:
+        """Returns which lines have the cells that a phrase names, and in which it may be text."""
+        journal = self.stories.journal
+        nowhere = np.zeros(len(journal), np.bool_)
+        selector = parse_selector(phrase) or parse_members(phrase)
+        if selector is None:
+            return nowhere, ~nowhere
+        fold = pc.utf8_lower if phrase == phrase.lower() else None
+
+        def select(records: RecordTable) -> Bool:
+            return selector.select(records, fold) & selector.fits(records)
+
+        is_selected = journal.ask_tables(select) > 0
+        is_event = journal.events >= 0
+        if is_event.any():
+            events = as_records(self.stories.trace, selector.names)
+            is_selected[is_event] = select(events)[journal.events[is_event]]
+        if any(map(selector.fits, journal.tables)):
+            self.damaged = np.flatnonzero(journal.ask_tables(lambda records: records.is_damaged))
+        if not is_selected.any() or parse_members(phrase):  # A quoted key may be at any depth.
+            return is_selected, ~nowhere
+        return is_selected, journal.ask_tables(lambda table: ~selector.lacks_columns(table)) == 0
 
     @cached_property
     def near_spellings(self) -> dict[str, str]:
@@ -85,6 +126,44 @@ class StepLines:
             for at in np.argsort(-sizes, kind="stable")[:SHOWN_WORDINGS]
         ]
         return ", ".join(wordings) + (", …" if len(codes) > SHOWN_WORDINGS else "")
+
+
+def _find_text(journal: Journal, phrase: str, among: Bool) -> tuple[Int64, pa.Array]:
+    """Returns the rows that have a phrase, and their texts. A cell's whole value is not a name."""
+    expression = _as_whole_words(phrase)
+    rows = np.flatnonzero(among & matching(journal.messages, expression))
+    lines = journal.messages.take(rows)
+    is_name = bool(journal.tables) and matching(lines, as_name(phrase)).any()
+    if not is_name or not matching(lines, as_whole_value(_as_expression(phrase))).any():
+        return rows, lines
+    lines = hide_names(lines, phrase)
+    is_found = matching(lines, expression)
+    return rows[is_found], lines.filter(is_found)
+
+
+def _find_near_cells(selector: Selector, tables: Sequence[RecordTable]) -> str:
+    """Looks for a slip in a value, or for the value in another column if its own is missing."""
+    for name, value in selector.conditions:
+        alone = Selector(((name, value),))
+        if not value or any(alone.select(records, pc.utf8_lower).any() for records in tables):
+            continue
+        exists = any(records.has(name) for records in tables)
+        for records in tables:
+            for column in [name] if exists else sorted(records.examples):
+                if not exists and is_near_miss(name, column):
+                    return spell_condition(column, value)
+                is_word = not re.fullmatch(r"(?i)[\d.-]+|true|false", value)
+                cells = records.cells(column).distinct[:MAX_COMPARED].to_pylist() if is_word else []
+                for cell in cells:
+                    if _is_slip(value, cell):
+                        return spell_condition(column, cell)
+    return ""
+
+
+def _is_slip(word: str, other: str) -> bool:
+    """Whether a word may be meant as another. "mailed" is not a slip for "failed"."""
+    is_rhyme = word[1:] == other[1:] and word[:1].lower() != other[:1].lower()
+    return is_near_miss(word, other) and not is_rhyme
 
 
 def _as_expression(phrase: str) -> str:
@@ -115,6 +194,11 @@ def _affirms(lines: pa.Array, phrase: str, denial: str) -> Bool:
 
 def _find_near_spelling(stories: Stories, phrase: str) -> str:
     """Looks for a phrase with another letter case, other separators, or a slip in some words."""
+    tables = stories.journal.tables
+    if selector := parse_selector(phrase):
+        cells = _find_near_cells(selector, tables)
+        if cells or any(map(selector.fits, tables)):
+            return cells
     vocabulary = pc.utf8_split_whitespace(pc.utf8_lower(stories.shapes.distinct)).flatten().unique()
     choices = []
     for word in re.findall(r"[^\W_]+", phrase.lower()):
@@ -122,8 +206,7 @@ def _find_near_spelling(stories: Stories, phrase: str) -> str:
             pc.starts_with(vocabulary, word[0]), pc.ends_with(vocabulary, word[-2:])
         )
         similar = vocabulary.filter(has_same_end).to_pylist()
-        # "mailed" is a word of its own, and not a slip for "failed".
-        near = [other for other in similar if is_near_miss(word, other) and word[1:] != other[1:]]
+        near = [other for other in similar if _is_slip(word, other)]
         choices.append(f"(?:{'|'.join([word, *near])})")
     if not choices:
         return ""

@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.analysis.ids.labels import label_shapes
+from tracekit.analysis.ids.labels import label_kinds, label_shapes
 from tracekit.analysis.ids.owners import Owners
 from tracekit.base.arrays import Int64, factorize, inverse_permutation, order_by
 from tracekit.base.immutable import immutable_value
@@ -37,6 +37,7 @@ MAX_GROUPS = 1000
 """The last of this many groups takes all the other ids."""
 ORDERING_SAMPLE = 30
 READER = "plain lines"
+TABLE = "plain records"
 
 
 @immutable_value
@@ -120,6 +121,8 @@ class Stories:
         """The label of each row. That of a span is its name, without numbers."""
         is_span = self.journal.events >= 0
         labels = label_shapes(self._masked, self.shapes)
+        if (kinds := label_kinds(self.journal)).present.any():
+            labels = Values.of_texts(kinds.or_else(labels).texts())
         if not is_span.any():
             return labels
         names = pc.replace_substring_regex(self._masked.filter(is_span), r"[\w-]*\d[\w-]*", "…")
@@ -213,6 +216,7 @@ class Stories:
         journal = self.journal
         with_id = np.bincount(journal.log[self.owners.count_ids() > 0], minlength=len(journal.logs))
         known = {account.source for account in trace.accounts}
+        units = {log.table.file: log.cells.unit for log in journal.logs if log.cells}
         used: Counter[str] = Counter()
         totals: Counter[str] = Counter()
         for log, number in zip(journal.logs, with_id.tolist(), strict=True):
@@ -223,8 +227,8 @@ class Stories:
         return [
             Account(
                 source=file,
-                reader=READER,
-                unit="line",
+                reader=TABLE if units.get(file, "line") != "line" else READER,
+                unit=units.get(file, "line"),
                 total=total,
                 used=used[file],
                 ignored=total - used[file],

@@ -12,7 +12,7 @@ from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.overdue import Overdue
 from tracekit.base.locations import parse_place
 from tracekit.checks.rules.work import OPEN, Work
-from tracekit.inputs.read.descriptions.templates import fixed_words, stem_of
+from tracekit.inputs.read.descriptions.matching.templates import fixed_words, stem_of
 from tracekit.inputs.read.language.line import Clause, parse_line
 from tracekit.trace.provenance.accounts import Account, Shape
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -12,6 +13,8 @@ from tracekit.analysis.summary.model import LogSummary
 from tracekit.base.words import clean, shorten_within
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.files import choose_logs, open_logs
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.recognize.suggestions import UNKNOWN_COLUMNS
 
 WIDTH = 91
 """An error's labels take the rest of a line."""
@@ -21,6 +24,13 @@ MAX_SHOWN = 300
 def summarize_files(paths: Iterable[Path]) -> LogSummary:
     """Summarizes the logs among some files."""
     return summarize(open_logs(choose_logs(paths)))
+
+
+def is_shown_as_table(error: TracekitError, paths: Iterable[Path]) -> bool:
+    """Whether an error shows all that some files hold. JSON Lines may be a log, with more to say."""
+    if error.summary != UNKNOWN_COLUMNS:
+        return False
+    return not any(re.search(rb'(?m)^\{ *"', head_of(log)) for log in choose_logs(paths))
 
 
 def add_lines(error: TracekitError, summary: LogSummary | None, stall: Stall | None = None) -> None:

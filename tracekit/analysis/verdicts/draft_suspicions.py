@@ -53,6 +53,12 @@ def guesses_from_prose(draft: MappingFile) -> bool:
     return MESSAGE in layout.templates or MESSAGE in last_group
 
 
+def guesses_from_table(draft: MappingFile) -> bool:
+    """Whether a draft that the user has not saved reads records with named columns."""
+    layout = draft.layout
+    return draft.path == UNSAVED and layout.kind in ("csv", "jsonl") and not layout.columns
+
+
 def sift_violations(
     result: CheckResult,
     trace: Trace,

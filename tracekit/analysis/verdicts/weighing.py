@@ -300,6 +300,8 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
     steps = ("answer the question in the mapping, and delete any line that asks it",)
     if ONLY_CHANGES in run.other:  # State lines have no mapping.
         steps = ("correct that, and run the test again",)
+    elif (run.unsure or run.unread) and _is_drafted_table(trace):
+        steps = ("give each kind of row a verb with --line (tracekit explain tables)",)
     both = [question for question in run.unsure if question in run.unread]
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
@@ -315,6 +317,12 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
                 continue
             sentence = question if result.required else "the mapping has an open question"
             yield Doubt(result, Statement(Why.OPEN_QUESTION, sentence), steps)
+
+
+def _is_drafted_table(trace: Trace) -> bool:
+    from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_table
+
+    return any(map(guesses_from_table, drafts_of(trace)))
 
 
 def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:

@@ -15,11 +15,13 @@ LINK = re.compile(r"\[([^\]]+)\]\((?!https?:)([^)#]*)[^)]*\)")
 MOVED = {
     "case-studies": "real-anomalies",
     "databases": "guides/real-systems",
+    "json-logs": "guides/tables",
     "shrink": "guides/inspecting",
     "learn/case-studies": "real-anomalies",
     "guides/databases": "guides/real-systems",
     "guides/shrink": "guides/inspecting",
     "guides/simulating": "learn/simulating",
+    "guides/json-logs": "guides/tables",
     "guides/large-runs": "reference/large-runs",
     "guides/lines": "reference/lines",
     "guides/log-formats": "reference/log-formats",

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import numpy as np
 import pyarrow as pa
@@ -34,9 +35,13 @@ from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.order.precedence.evidence import Evidence, Trust, measure_precision
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.parquet import MAGIC, open_parquet
+from tracekit.trace.provenance.accounts import BY_CELLS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import find_field
+
+if TYPE_CHECKING:
+    from tracekit.inputs.read.records.finding import TableFile
 
 PLACES = {"line", "index"}
 DATA = ("key", "value", "txn", "peer")
@@ -85,6 +90,12 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
     line = log.get("line")
     if line is None:
         return None
+    uses = [use for account in log.accounts for use in account.templates]
+    if any(use.basis == BY_CELLS and "=" in use.line.rpartition("=>")[0] for use in uses):
+        from tracekit.inputs.read.records.finding import open_table
+
+        if start := open_table(file, max_bytes=HEAD):
+            return _find_in_cells(log, file, line.array, start)
     rows = line.array - 1
     texts = read_records(file, rows.min() + SAMPLE)
     sample = texts.take(unique(rows[rows < len(texts)])[:SAMPLE])
@@ -105,6 +116,30 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
         if evidence and _is_time(evidence, written):
             return evidence
     return _find_above(log, file, rows, texts)
+
+
+def _find_in_cells(log: Trace, file: Path, lines: Int64, table: TableFile) -> Evidence | None:
+    """Does the same for a table that is read by its cells, whatever its container is."""
+    from tracekit.inputs.read.records.finding import open_table
+    from tracekit.inputs.read.records.roles import list_times, unit_of
+
+    for name in list_times(table.records):
+        if _is_field(log, _cells_at(table, name, lines[:SAMPLE])):
+            continue
+        if not table.is_whole:
+            table = open_table(file) or table
+        written = _cells_at(table, name, lines)
+        evidence = _read(log, written, unit_of(name), written.texts())
+        if evidence and written.present.mean() > 0.7 and _is_time(evidence, written):
+            return replace(evidence, name=f"`{name}`")
+    return None
+
+
+def _cells_at(table: TableFile, name: str, lines: Int64) -> Values:
+    numbers = table.rows.numbers
+    rows = np.searchsorted(numbers, lines).clip(max=len(numbers) - 1)
+    cells = table.records.cells(name).take(rows)
+    return cells.only(numbers[rows] == lines).without_unused()
 
 
 def _lines_with_values(log: Trace, rows: Int64, texts: pa.Array) -> list[tuple[str, list[str]]]:
@@ -218,15 +253,27 @@ def _read(log: Trace, written: Values, unit: str | None, texts: pa.Array) -> Evi
     )
 
 
+def _take_first(written: Values) -> tuple[Int64, list[str]]:
+    rows = np.flatnonzero(written.present)[:SAMPLE]
+    return rows, written.take(rows).without_unused().texts().to_pylist()
+
+
+def _is_field(log: Trace, written: Values) -> bool:
+    """Whether the first of some values have been read into a column already."""
+    rows, texts = _take_first(written)
+    for name in log.columns.keys() - PLACES:
+        values = (str(log.columns[name].at(row)).strip('"') for row in rows.tolist())
+        if 2 * sum(map(str.__eq__, values, texts)) >= max(len(rows), 1):
+            return True
+    return False
+
+
 def _is_time(evidence: Evidence, written: Values) -> bool:
     """A number in a line is more often something else: a field, a duration or a counter."""
     log = evidence.trace
-    rows = np.flatnonzero(written.present)[:SAMPLE].tolist()
-    texts = written.take(np.array(rows, np.int64)).without_unused().texts().to_pylist()
-    for name in log.columns.keys() - PLACES:
-        values = (str(log.columns[name].at(row)).strip('"') for row in rows)
-        if 2 * sum(map(str.__eq__, values, texts)) >= len(rows):
-            return False
+    _, texts = _take_first(written)
+    if not texts or _is_field(log, written):
+        return False
     has_day = evidence.are_ns and evidence.period != DAY
     if _has_dates(evidence, written) and has_day:
         return True

@@ -37,6 +37,8 @@ HEADER = 120
 
 _BY_SPELLING = {word: level for level, words in SPELLINGS.items() for word in words.split()}
 _WORD = "|".join(word for word in _BY_SPELLING if len(word) > 2)
+IN_CAPITALS = _WORD.upper()
+"""Matches a level as most loggers write it in front of a message."""
 _AS_KEY = (
     rf'(?i)(?:"(?:{"|".join(LEVEL_KEYS)})": ?|(?:^| )(?:level|lvl)=)"?'
     rf"(?P<level>{_WORD}|[diwef]|[1-6]0)\b"
@@ -45,7 +47,7 @@ _IN_HEADER = (
     r"(?:^|\| )(?P<glog>[DIWEF])(?:\d{4,8} \d\d:|(?:, )?\[20\d\d-)"
     r"|\d:\d\d:\d\d\S* +(?P<letter>[DINWEFC]) +(?:\||[A-Z_-]+ +\[)"  # etcd and MongoDB
     r"|^(?:\d+:[A-Z]|\[\d+\]) .{6,12} \d\d:\d\d:\S+ (?P<redis>[.*#-]) "
-    rf"|(?:^|[\s\[(<|:,-])(?P<capitals>{_WORD.upper()})(?:$|[\s\[\])>|:,/])"
+    rf"|(?:^|[\s\[(<|:,-])(?P<capitals>{IN_CAPITALS})(?:$|[\s\[\])>|:,/])"
     rf"|(?i:[\[<\t|] *(?P<delimited>{_WORD}) *[\]>\t|])"
     rf"|(?i:(?:^|\d:\d\d:\d\d\S* +)(?P<first>{_WORD})(?::|  |\[))"
 )

@@ -23,7 +23,7 @@ from tracekit.inputs.parse.lines import joined_lines, lines_by_number
 from tracekit.inputs.parse.times.columns import SAMPLE, parse_times
 from tracekit.inputs.parse.times.finding import anywhere, extract_times, find_spelling
 from tracekit.inputs.parse.values import Values
-from tracekit.order.precedence.real_time import Direction, choose_direction
+from tracekit.order.precedence.real_time import Direction, direction_of_steps
 from tracekit.trace.columns import matching
 
 MAX_PREFIX = 1000
@@ -72,7 +72,7 @@ class ReversedText:
         sections = origin.files + np.cumsum(_find_headings(texts, starts))
         is_compared = (np.diff(sections[starts]) == 0) & ~_may_be_rounded(times)
         steps = np.diff(times)[is_compared]
-        direction = choose_direction(int((steps < 0).sum()), int((steps > 0).sum()))
+        direction = direction_of_steps(steps)
         if direction is Direction.FORWARD:
             return None
         is_data = _is_in_sentence(texts[starts[0]].as_py(), expression)

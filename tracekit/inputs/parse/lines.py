@@ -96,6 +96,15 @@ def joined_lines(texts: pa.Array) -> bytes:
     return joined
 
 
+def joined_at(numbers: Int64, texts: pa.Array) -> bytes:
+    """Joins texts so that each is on the line with its number. The other lines are blank."""
+    if not len(numbers) or numbers[-1] == len(numbers):
+        return joined_lines(texts)
+    positions = np.full(numbers[-1], -1)
+    positions[numbers - 1] = np.arange(len(numbers))
+    return joined_lines(texts.take(pa.array(positions, mask=positions < 0)).fill_null(""))
+
+
 def slices(data: bytes, starts: Int64) -> pa.LargeStringArray:
     """Cuts `data` at the given offsets, without copying it."""
     offsets = concat(starts, len(data))

@@ -5,6 +5,7 @@
     descriptions    any text, as ``--line`` says
     drafts          mappings that tracekit guesses
 
-`language` parses mappings and descriptions. All readers share `accounts` and `tables`. Start with
-`format.py`, and then a small reader such as `formats/checkers/plume.py`.
+`language` parses mappings and descriptions. All readers share `accounts` and `tables`, and
+`records` finds the cells of a table that has no mapping. Start with `format.py`, and then
+a small reader such as `formats/checkers/plume.py`.
 """

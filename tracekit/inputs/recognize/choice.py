@@ -35,18 +35,20 @@ class ByMapping:
 
     file_names: what ``@file`` stands for in some logs, by their paths or names.
     is_joined: whether ``--join`` is given.
+    by_cells: see `Layout`.
     """
 
     name: str
     file_names: Mapping[str, str] = field(default_factory=dict, compare=False)
     is_joined: bool = field(default=False, compare=False)
+    by_cells: frozenset[str] = field(default=frozenset(), compare=False)
 
     def load(self) -> MappingFile:
         """Reads the mapping. Raises TracekitError like `load_mapping`."""
         from tracekit.inputs.read.language.mapping_parser import load_mapping
 
         return load_mapping(Path(self.name)).with_layout(
-            file_names=self.file_names, is_joined=self.is_joined
+            file_names=self.file_names, is_joined=self.is_joined, by_cells=self.by_cells
         )
 
 
@@ -57,6 +59,7 @@ class ByLines:
     lines: tuple[str, ...]
     file_names: Mapping[str, str] = field(default_factory=dict, compare=False)
     is_joined: bool = field(default=False, compare=False)
+    by_cells: frozenset[str] = field(default=frozenset(), compare=False)
 
     @property
     def name(self) -> str:
@@ -68,7 +71,7 @@ class ByLines:
         from tracekit.inputs.read.language.mapping_parser import mapping_of_lines
 
         return mapping_of_lines(self.lines).with_layout(
-            file_names=self.file_names, is_joined=self.is_joined
+            file_names=self.file_names, is_joined=self.is_joined, by_cells=self.by_cells
         )
 
 

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
+
+import numpy as np
 
 from tracekit.base import shell
 from tracekit.base.words import clean, count, listed, shorten
@@ -16,11 +18,17 @@ from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 from tracekit.inputs.parse.runner_headers import strip_headers
 from tracekit.inputs.parse.times.finding import TIMESTAMP
+from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.drafts.guesses import is_named, looks_like_raft
 from tracekit.inputs.read.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.read.drafts.prose.raft_lines import ELECTION, guess_raft_lines
+from tracekit.inputs.read.language.description import Description, MissingFieldError
+from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.read.language.verbs import describe_verbs
+from tracekit.inputs.read.records.selectors import parse_members, parse_selector
+from tracekit.inputs.read.records.table import describe_filled
+from tracekit.inputs.recognize.overview import open_tables, survey_tables
 from tracekit.trace.parquet import MAGIC
 
 MAX_BYTES = 2 << 20
@@ -40,9 +48,10 @@ PASTE_A_FILE = "Or let the servers print their state: tracekit record raft > tra
 HINTS = {
     "lines": "Name the values, as in {process} for {}. VERB says what happened, such as send or write.",
     "raft-lab": "Name the values, as in {term} for {}. VERB says what happened, such as leader or vote.",
-    "json-logs": "VERB says what happened. Fields take the record's keys, as in: => write key={item.id}",
+    "tables": "VERB says what happened. Fields take the record's keys, as in: => write key={item.id}",
 }
 """By guide, how to complete an option."""
+UNKNOWN_COLUMNS = "the table needs a description"
 GUESSED = "These are guesses. Compare them with your log, then add them all to the command."
 _STAMP = re.compile(rf"\d{{5}}|.{{0,40}}?(?:{TIMESTAMP})")
 _JSON_TEXT = re.compile(r'"(?P<key>[^"]+)": ?"(?P<text>[^"]*[^\W\d]{2}[^"]*)"')
@@ -123,7 +132,7 @@ class LogShapes:
         """Returns a few ``--line`` options to start from, and the guide that explains them."""
         guesses = []
         if self.is_json:
-            guide = "json-logs"
+            guide = "tables"
         elif looks_like_raft("\n".join(self.lines)):
             guide = "raft-lab"
             guesses = guess_raft_lines(self._by_file)[:MAX_OPTIONS]
@@ -239,7 +248,7 @@ def _list_some(names: Sequence[str]) -> str:
 def suggest_lines(
     errors: Mapping[str, TracekitError], files: Mapping[str, Path], undrafted: Collection[str]
 ) -> None:
-    """Makes the first of some errors about unknown text files speak for all of them.
+    """Makes the first of some errors about unknown files speak for all of them.
 
     The others lose their help.
 
@@ -247,20 +256,46 @@ def suggest_lines(
     """
     for path in undrafted:
         errors[path].help = ASK_FOR_DRAFT
-    texts = {
-        files[path]: error
-        for path, error in errors.items()
-        if error.code != "TK103" and path in files
-    }
-    log_shapes = LogShapes(list(texts), BYTES_FOR_OPTIONS)
-    if not log_shapes.shapes:
+    readable = {files[path]: error for path, error in errors.items() if path in files}
+    if overview := survey_tables(list(readable)):
+        first = _speak_for_all(readable.values(), overview.summary, str(overview), undrafted)
+        for error in readable.values():
+            error.summary = UNKNOWN_COLUMNS
+        first.at = _list_some([path for path in errors if path in files])
         return
+    texts = {file: error for file, error in readable.items() if error.code != "TK103"}
+    log_shapes = LogShapes(list(texts), BYTES_FOR_OPTIONS)
+    if log_shapes.shapes:
+        _speak_for_all(texts.values(), log_shapes.summary, log_shapes.as_options(), undrafted)
 
-    first, *others = texts.values()
+
+def _speak_for_all(
+    errors: Iterable[TracekitError], found: str, advice: str, undrafted: Collection[str]
+) -> TracekitError:
+    first, *others = errors
     for error in others:
         error.help = None
-    first.found = log_shapes.summary
+    first.found = found
     first.want = None
-    first.help = log_shapes.as_options()
-    if undrafted:
-        first.help += f"\n{ASK_FOR_DRAFT}"
+    first.help = f"{advice}\n{ASK_FOR_DRAFT}" if undrafted else advice
+    return first
+
+
+def suggest_columns(error: TracekitError, files: Iterable[Path]) -> TracekitError:
+    """If an error says that a verb lacks a field, lists the columns that its rows fill."""
+    if not isinstance(error, MissingFieldError):
+        return error
+    selector = parse_selector(error.template) or parse_members(error.template)
+    line = parse_line(f"{error.template} => event")
+    expression = compile_line(line, Description((line,))).found
+    for table in open_tables(list(files)):
+        records = table.records
+        if selector and selector.fits(records):
+            rows = np.flatnonzero(selector.select(records))
+        else:
+            rows = np.flatnonzero(records.is_record)[expression.found_in(records.table.texts)]
+        if filled := records.list_filled(rows):
+            advice = f"add {error.field}={{COLUMN}} after the verb" if selector else error.help
+            error.help = f"{advice}\n{describe_filled(filled)}"
+            break
+    return error

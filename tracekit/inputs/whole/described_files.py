@@ -18,6 +18,7 @@ from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemp
 from tracekit.inputs.recognize.choice import has_lines, with_file_names
 from tracekit.inputs.recognize.detection import recognise
 from tracekit.inputs.whole.many_files import Logs, Origins
+from tracekit.trace.provenance.accounts import BY_CELLS, BY_SPELLING
 from tracekit.trace.trace import Trace
 
 Outcome = tuple[Origins, dict[str, TracekitError]]
@@ -31,6 +32,12 @@ def read_described_logs(
     files = {path: file for path, file in files.items() if path not in skipped}
     names = name_files(files.values(), join=bool(reader.join))
     logs, errors = _read_as(reader, files, names)
+    if by_cells := _find_disputed(logs, errors):
+        choices = [
+            replace(one, by_cells=by_cells) if has_lines(one) else one for one in reader.choices
+        ]
+        reader = replace(reader, choices=choices)
+        logs, errors = _read_as(reader, files, names)
     renamed = rename_by_content(
         names, [files[path] for log, paths in logs.items() if len(log) for path in paths]
     )
@@ -49,6 +56,15 @@ def read_described_logs(
             choice.load().lines, (account for log in logs for account in log.accounts)
         )
     return logs, errors | skipped
+
+
+def _find_disputed(logs: Origins, errors: Mapping[str, TracekitError]) -> frozenset[str]:
+    """Returns the lines that have matched cells in one log, and perhaps mere spelling in another."""
+    uses = [use for log in logs for account in log.accounts for use in account.templates]
+    by_cells = frozenset(use.line for use in uses if use.count and use.basis == BY_CELLS)
+    if any(error.code == "TK213" for error in errors.values()):
+        return by_cells
+    return by_cells & {use.line for use in uses if use.basis == BY_SPELLING}
 
 
 def _skip_other_signals(files: Mapping[str, Path]) -> dict[str, TracekitError]:

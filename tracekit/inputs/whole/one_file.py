@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TypeGuard
+from typing import TYPE_CHECKING, TypeGuard
 
 from tracekit.base.line_options import Lines, as_lines
 from tracekit.base.memory import sharing_results
@@ -51,6 +51,9 @@ from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_par
 from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, TemplateUse
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
+
+if TYPE_CHECKING:
+    from tracekit.inputs.open.reversed_text import ReversedText
 
 Reader = Callable[[Path, Sequence[Choice]], list[Trace]]
 """Reads the executions in a file, as `read_file` does."""
@@ -121,7 +124,7 @@ def read_file(
         return read_file(only_recording(file), choices, progress)
 
     read = partial(_read_logs, choices=choices, progress=progress)
-    if not find_function(choices) and (text := find_reversed(file)):
+    if text := _find_reversed(file, choices):
         from tracekit.inputs.whole.reversed_file import read_reversed
 
         traces = read_reversed(text, read)
@@ -132,6 +135,16 @@ def read_file(
     if logs and UNLINKED in logs[0].run.other:
         return _finish_described(file, logs, choices)
     return logs
+
+
+def _find_reversed(file: Path, choices: Sequence[Choice]) -> ReversedText | None:
+    if find_function(choices):
+        return None
+    for choice in filter(has_lines, choices):
+        from tracekit.inputs.whole.reversed_table import find_reversed_rows
+
+        return find_reversed_rows(file, choice.load().lines)
+    return find_reversed(file)
 
 
 def _read_logs(file: Path, choices: Sequence[Choice], progress: Progress | None) -> list[Trace]:

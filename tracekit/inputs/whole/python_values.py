@@ -29,6 +29,7 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs
 from tracekit.inputs.whole.one_file import read_file
 from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
+from tracekit.inputs.whole.table_file import is_only_for_ids, without_events
 from tracekit.trace.building.assemble import validate_columns
 from tracekit.trace.building.steps import micro_operation
 from tracekit.trace.damage.repetitions import without_repetitions
@@ -77,8 +78,7 @@ def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
     if isinstance(source, str | os.PathLike):
         return [os.fspath(source)]
     if hasattr(source, "__arrow_c_stream__"):
-        table = without_repetitions(_read_table(source, settings.from_))
-        return [in_vector_order(in_real_order(table))]
+        return [_read_frame(source, settings)]
     if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes):
         raise not_a_run(source)
     members: list[Any] = list(source)
@@ -101,7 +101,20 @@ def _warn(note: str) -> None:
     logging.getLogger("tracekit").warning("%s", defuse(clean(note)))
 
 
-def _read_table(source: Any, choices: Sequence[Choice]) -> Trace:
+def _read_frame(source: Any, settings: Settings) -> Trace:
+    """Reads a table. For ``per``, its rows stay with the run as its file."""
+    columns, metadata = _split_columns(source)
+    is_declared = any(os.fsdecode(key).startswith("tracekit.") for key in metadata or ())
+    files = (_as_parquet(columns),) if settings.per and not is_declared else ()
+    has_operations = columns.keys() >= set(REQUIRED)
+    if files and not has_operations and is_only_for_ids(files[0], settings):
+        return without_events(files)
+    table = without_repetitions(_read_table(columns, metadata, settings.from_))
+    return replace(in_vector_order(in_real_order(table)), files=files)
+
+
+def _split_columns(source: Any) -> tuple[dict[str, Values], Any]:
+    """Returns the columns of a table, and its metadata."""
     from tracekit.trace.tables.table_metadata import own_entries
 
     if hasattr(source, "iloc"):
@@ -114,6 +127,10 @@ def _read_table(source: Any, choices: Sequence[Choice]) -> Trace:
         validate_columns(table.column_names, "table")
         columns = {name: table[name].combine_chunks() for name in table.column_names}
         metadata = table.schema.metadata
+    return columns, metadata
+
+
+def _read_table(columns: dict[str, Values], metadata: Any, choices: Sequence[Choice]) -> Trace:
     if (
         set(choices) <= {NATIVE, INFER}
         and columns.keys() >= set(REQUIRED)
@@ -173,14 +190,18 @@ def _read_operations(columns: Mapping[str, Values]) -> Trace:
     return replace(trace, accounts=(account,))
 
 
-def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) -> Trace:
-    """Reads a table as if from a Parquet file: with a mapping, or else with a draft."""
+def _as_parquet(columns: Mapping[str, Values]) -> MemoryPath:
     import pyarrow.parquet as pq
 
     table = pa.table({name: _as_array(values) for name, values in columns.items()})
     buffer = pa.BufferOutputStream()
     pq.write_table(table, buffer, compression="none")
-    file = MemoryPath.of_file(Path("table"), buffer.getvalue().to_pybytes())
+    return MemoryPath.of_file(Path("table"), buffer.getvalue().to_pybytes())
+
+
+def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) -> Trace:
+    """Reads a table as if from a Parquet file: with a mapping, or else with a draft."""
+    file = _as_parquet(columns)
     logs, errors = Logs(read=read_file, choices=choices, join=None, named={"table"}).read_all(
         {"table": file}
     )
@@ -196,13 +217,19 @@ def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) 
             for one in trace.accounts
         )
         return replace(trace, accounts=tuple(accounts))
-    if choices:
-        raise errors["table"]
+    from tracekit.inputs.recognize.overview import survey_tables
+    from tracekit.inputs.recognize.suggestions import suggest_columns
 
+    if choices:
+        raise suggest_columns(errors["table"], [file])
+    if overview := survey_tables([file]):
+        advice = f"{overview}\nIn Python, pass these as lines=[...]."
+        summary = "the table has neither events nor operations"
+        raise TracekitError("TK320", summary, found=overview.summary, help=advice)
     raise TracekitError(
         "TK320",
         "the table has neither events nor operations",
-        found=f"columns {', '.join(table.column_names) or '(none)'}",
+        found=f"columns {', '.join(columns) or '(none)'}",
         want="events: process, kind, ... (tracekit explain trace-format)\n"
         "operations: client, f, key, value, start, end",
         help='rename its columns, or give a mapping: format="table.toml"',

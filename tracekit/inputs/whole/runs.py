@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -298,7 +298,7 @@ def _read_logs(
             in_parallel=in_parallel,
             join_logs=join_aligned,
         )
-        if any(map(has_lines, choices)):
+        if _describe_lines(choices, alike.values()):
             from tracekit.inputs.whole.described_files import read_described_logs
 
             some, errors = read_described_logs(reader, alike, unused)
@@ -312,6 +312,16 @@ def _read_logs(
         log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()
     }
     return declared, failed
+
+
+def _describe_lines(choices: Sequence[Choice], files: Iterable[Path]) -> bool:
+    """Whether a choice says what lines mean. Raises TracekitError TK211 if it does so wrongly."""
+    try:
+        return any(map(has_lines, choices))
+    except TracekitError as error:
+        from tracekit.inputs.recognize.suggestions import suggest_columns
+
+        raise suggest_columns(error, files) from None
 
 
 def _read_with_function(

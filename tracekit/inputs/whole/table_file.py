@@ -1,13 +1,15 @@
 """Reads Parquet files and data frames whose columns are not the schema's.
 
-A mapping gets the columns as they are. Drafts, and the readers of other formats, get the rows as
-JSON Lines.
+A mapping or a description gets the columns as they are. Drafts, and the readers of other formats,
+get the rows as JSON Lines.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 
+import numpy as np
 import pyarrow as pa
 
 from tracekit.errors import ErrorKind, TracekitError
@@ -17,7 +19,11 @@ from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
 from tracekit.inputs.recognize.choice import Choice, WithMapping
 from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
+from tracekit.inputs.recognize.detection import is_trace
+from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.one_log import read_log
+from tracekit.trace.parquet import read_encoded_table
+from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import Trace
 
 
@@ -25,6 +31,10 @@ def read_rows(path: Path, table: pa.Table, choice: Choice | None) -> list[Trace]
     """Reads a table. A mapping for CSV fits it as well as one for JSON Lines."""
     chosen = choice if isinstance(choice, WithMapping) else _choose(path, table, choice)
     mapping = mapping_for(path, chosen)
+    if mapping and mapping.lines:
+        from tracekit.inputs.read.descriptions.reader import read_described
+
+        return read_described(path, mapping, table)
     if mapping and mapping.layout.kind in ("csv", "jsonl"):
         return [read_with(path, mapping.with_layout(kind="jsonl"), table)]
     log = as_json_lines(path, table)
@@ -51,3 +61,24 @@ def _choose(path: Path, table: pa.Table, choice: Choice | None) -> Choice:
             ),
             help="tracekit explain mapping shows how to write one",
         ) from None
+
+
+def is_only_for_ids(file: Path, settings: Settings) -> bool:
+    """Whether ``--per`` is all that reads a Parquet file, which then needs no draft."""
+    has_other_checks = any(not name.startswith("rule.") for name in settings.check)
+    if not settings.per or settings.from_ or settings.expect or has_other_checks:
+        return False
+    if not is_trace(file):
+        return True
+    from tracekit.inputs.read.records.finding import read_arrow_records
+
+    # Anyone's table may have columns named `process` and `kind`.
+    kinds = read_arrow_records(read_encoded_table(file), (), str(file)).cells("kind")
+    return bool(kinds.map(str.lower).among(KINDS).mean() < 0.9)
+
+
+def without_events(files: Sequence[Path]) -> Trace:
+    """Returns a run that has nothing but its files."""
+    names = ", ".join(dict.fromkeys(file.name for file in files))
+    columns = (np.empty(0, np.int32), np.empty(0, np.int64), np.empty(0, np.int8))
+    return Trace((), 0, *columns, path=str(files[0].parent / names), files=tuple(files))

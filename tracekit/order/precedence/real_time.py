@@ -180,6 +180,11 @@ def choose_direction(falls: int, rises: int) -> Direction:
     return Direction.EITHER if falls > 2 * rises else Direction.FORWARD
 
 
+def direction_of_steps(steps: Int64) -> Direction:
+    """Does what `choose_direction` does, given the differences between consecutive times."""
+    return choose_direction(int((steps < 0).sum()), int((steps > 0).sum()))
+
+
 def _direction_of(evidence: Evidence) -> Direction:
     """Returns the direction in which a log's times suggest reading it.
 

@@ -21,7 +21,12 @@ LEFT_OUT = "converting left out "
 NEAR = "the line nearly matches a template"
 NOT_DECODED = "the line cannot be decoded; convert the log to UTF-8"
 GLUED = "templates match two parts of the line"
+SHARED = "a template matches a second part of the record, which was not read"
+BROKEN = "the record is damaged"
 """The reasons for which a line of a described log is skipped."""
+BY_CELLS = "cells"
+BY_SPELLING = "spelling"
+"""The values of `TemplateUse.basis`."""
 NEAR_MISS = 2.0
 """The `Shape.likeness` of lines that a second reading takes for matches. It ranks above any share."""
 SAME_START = 1.1
@@ -82,6 +87,7 @@ class TemplateUse:
     place, example: the first of them. If there is none, the nearest line.
     understood: the fields of that line, such as ``process=n1 term=3``.
     tails: a sample of what follows the placeholders that no fixed text ends.
+    basis: whether it matched the cells of records or only their spelling, if it could mean either.
     """
 
     line: str
@@ -90,6 +96,7 @@ class TemplateUse:
     example: str = ""
     understood: str = ""
     tails: tuple[Tail, ...] = field(default=(), kw_only=True, compare=False, repr=False)
+    basis: str = field(default="", kw_only=True, compare=False, repr=False)
 
     def to_json(self) -> dict[str, Any]:
         """The template's part of the JSON contract."""

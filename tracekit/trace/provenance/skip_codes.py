@@ -84,10 +84,12 @@ REASONS: Mapping[Skipped, tuple[str, ...]] = {
         "the list of operations is not closed, so its end may be missing",
         "the protobuf message at this byte is damaged",
         "the record's checksum is wrong",
+        "the record is damaged",
     ),
     Skipped.NOT_UNDERSTOOD: (
         "the line nearly matches a template",
         "templates match two parts of the line",
+        "a template matches a second part of the record, which was not read",
         "a Raft line that was not understood",
         "a line about leadership that is damaged or has an unknown form",
         "a part of the request at this byte has an unknown type",

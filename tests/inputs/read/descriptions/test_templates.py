@@ -8,7 +8,7 @@ import pytest
 
 from tests.inputs.read.descriptions.support import LEADER, column
 from tracekit.inputs.parse.regex.captures import KERNEL_FROM
-from tracekit.inputs.read.descriptions.templates import compile_line
+from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
 

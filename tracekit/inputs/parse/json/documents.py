@@ -17,7 +17,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64
 from tracekit.base.nesting import NestingError
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.lines import joined_lines, split_lines
+from tracekit.inputs.parse.lines import joined_at, joined_lines, split_lines
 from tracekit.trace.columns import numbers_of
 
 _DECODER = json.JSONDecoder()
@@ -185,10 +185,7 @@ def at_first_lines(data: bytes, names: Collection[str], at: str) -> bytes:
     if records is None or not np.diff(records[0]).all():
         return data
     numbers, texts = records
-    record_at = np.full(numbers[-1], -1)
-    record_at[numbers - 1] = np.arange(len(numbers))
-    joined = pc.replace_substring_regex(texts, r"\s*\n\s*", " ")
-    return joined_lines(joined.take(pa.array(record_at, mask=record_at < 0)).fill_null("")) + b"\n"
+    return joined_at(numbers, pc.replace_substring_regex(texts, r"\s*\n\s*", " "))
 
 
 def is_indented(data: bytes) -> bool:

@@ -1,6 +1,7 @@
 """Reads a log whose author says what its lines mean: ``{process} leads term {term} => leader``.
 
-    templates, matching         which template each line matches
+    opening, log                the lines of a file, and the records among them
+    matching                    which template each line or record matches
     fields, columns, times      the fields of each verb, from the line and its surroundings
     outcomes                    how each call ended
     events, operations          the columns of a trace

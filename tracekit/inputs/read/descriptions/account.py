@@ -12,7 +12,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, order_by
 from tracekit.base.words import shorten
 from tracekit.english.outcomes import TROUBLE_WORDS
 from tracekit.inputs.parse.regex.prefilter import have_words
@@ -25,18 +25,22 @@ from tracekit.inputs.read.descriptions.doubts.cut_values import Tails
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
 from tracekit.inputs.read.descriptions.doubts.unused_templates import STEM, closeness, resembles
 from tracekit.inputs.read.descriptions.fields import Batch
-from tracekit.inputs.read.descriptions.log import DescribedLog
-from tracekit.inputs.read.descriptions.matching import Matches
-from tracekit.inputs.read.descriptions.templates import fixed_words
+from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate
+from tracekit.inputs.read.descriptions.matching.lines import Matches
+from tracekit.inputs.read.descriptions.matching.templates import fixed_words
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import IGNORE
+from tracekit.inputs.read.records.selectors import Selector
+from tracekit.inputs.read.records.table import RecordTable
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.provenance.accounts import (
+    BROKEN,
     GLUED,
     NEAR,
     NEAR_MISS,
     SAME_START,
+    SHARED,
     Shape,
     TemplateUse,
 )
@@ -161,6 +165,7 @@ class Accountant:
         is_other = is_free.copy()
         is_other[leftovers.misfits] = False
         is_other[leftovers.undecoded] = False
+        is_other[leftovers.broken] = False
         self.others = np.flatnonzero(is_other)
         self.near_misses = np.setdiff1d(leftovers.near_rows, announcements)
         ledger.undecoded = log.numbers[leftovers.undecoded] - 1
@@ -170,7 +175,9 @@ class Accountant:
                 ledger.ignore(log.numbers[some.covered])
             self._skip(some.glued, GLUED)
             self._skip(some.damaged, DAMAGED)
+            self._skip(some.shared, SHARED)
         self._skip(leftovers.misfits, NEAR)
+        self._skip(leftovers.broken, BROKEN)
 
     def close(
         self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch], tails: Tails
@@ -200,7 +207,7 @@ class Accountant:
             )
             account = replace(account, ignored=account.ignored - len(others), shapes=shapes)
         uses = tuple(
-            replace(self._use(some, batches), tails=tails.sample(some, batches))
+            replace(self._use(some, batches), tails=tails.sample(some, batches), basis=some.basis)
             for some in self.matches
         )
         return replace(trace, accounts=(replace(account, templates=uses),))
@@ -209,9 +216,39 @@ class Accountant:
         lines = [some.line for some in self.matches if not some.line.has(IGNORE)]
         if not len(rows):
             return []
+        selected = [name for some in self.matches if some.selector for name in some.selector.names]
+        if selected and all(some.selector for some in self.matches):
+            firsts, counts = self._group_by_cells(selected, rows)
+            rarest = order_by(counts, firsts)[:MAX_SHAPES]
+            return [
+                Shape(self.log.text(row), self.log.place(row), int(number))
+                for row, number in zip(firsts[rarest], counts[rarest], strict=True)
+            ]
         prefixes = (some.before[0].as_py() for some in self.matches if len(some.before))
         starts = _find_starts(lines, max(prefixes, key=len, default=""))
         return Shapes(self.log, rows, lines).most_like(lines, starts)
+
+    def _group_by_cells(self, names: Sequence[str], rows: Int64) -> tuple[Int64, Int64]:
+        """Returns the first row and the size of each group of rows that agree in some columns."""
+        records = self.log.records
+        assert records is not None, "selectors have chosen among them"
+        cells = [deduplicate(records.cells(name)).codes[rows] + 1 for name in set(names)]
+        kinds = combine_codes(records.is_record[rows].view(np.int8), *cells)
+        _, firsts, counts = np.unique(kinds, return_index=True, return_counts=True)
+        return rows[firsts], counts
+
+    def _nearest_cells(self, line: Line, selector: Selector, records: RecordTable) -> TemplateUse:
+        """Returns the use of a selector that chooses nothing, with the cells most like its own."""
+        firsts, _ = self._group_by_cells(selector.names, np.flatnonzero(records.is_record))
+        rows = concat(np.flatnonzero(selector.select(records))[:1], np.sort(firsts)[:MAX_COMPARED])
+        uses = [
+            TemplateUse(
+                str(line), 0, self.log.place(row), shorten(str(selector.as_in(records, row)))
+            )
+            for row in rows
+        ]
+        unused = TemplateUse(str(line), 0)
+        return max(uses, key=lambda use: closeness(line, use.example), default=unused)
 
     def _skip(self, rows: Int64, reason: str) -> None:
         self.ledger.add_many(
@@ -233,6 +270,8 @@ class Accountant:
         rows = np.concatenate([some.rows, some.glued, some.damaged])
         if not len(rows):
             is_needed = len(self.log) and not some.line.is_optional
+            if is_needed and some.selector and self.log.records:
+                return self._nearest_cells(some.line, some.selector, self.log.records)
             if is_needed:
                 return self._all_shapes.nearest(some.line, self.is_free)
             return TemplateUse(str(some.line), 0)

@@ -4,87 +4,44 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
+from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base import exact_json
-from tracekit.base.arrays import Int64
-from tracekit.base.spelling import letters_of
-from tracekit.inputs.parse.lines import joined_lines
+from tracekit.base.arrays import Bool, Int64
 from tracekit.inputs.parse.regex.captures import extract_groups, values_of_key
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.log import DescribedLog, scatter
-from tracekit.inputs.read.descriptions.matching import unquote
-from tracekit.inputs.read.language.mapping import Layout
-from tracekit.inputs.read.mappings.rows.csv_table import read_csv
+from tracekit.inputs.read.descriptions.log import DescribedLog
+from tracekit.inputs.read.descriptions.matching.lines import unquote
+from tracekit.inputs.read.records.finding import OBJECT, STARTS_OBJECT, Rows, read_csv_records
+from tracekit.inputs.read.records.table import NULL, RecordTable, as_strings, have_null
 from tracekit.inputs.read.tables.cells import column_of
-from tracekit.inputs.read.tables.csv_rows import cells_of
-from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.inputs.read.tables.json_table import columns_in
-from tracekit.inputs.read.tables.table import LogTable, Needs
+from tracekit.inputs.read.tables.table import Needs
 from tracekit.trace.columns import matching
 
-COLUMN_NAME = re.compile(r"(?:[A-Za-z_@#][A-Za-z_@.()/-]*(?: [A-Za-z_()/-]+){0,3}\d?)?")
-OBJECT = r'(?P<object>\{\s*".*\})'
 FEW_LINES = 1000
 MAX_KEYS = 64
-NULL = "null"
 
 
 class Columns:
     """Looks up some names in the lines of a log. All values are strings."""
 
-    def __init__(self, log: DescribedLog, names: Collection[str]) -> None:
+    def __init__(self, log: DescribedLog) -> None:
         self.log = log
-        self.names = list(names)
-
-    @cached_property
-    def header(self) -> int | None:
-        """The row that looks like a table's header, if there is one."""
-        texts = [text[:10_000] for text in self.log.texts[: MAX_TITLE_LINES + 1].to_pylist()]
-        for row, text in enumerate(texts):
-            names = _cells(text, text)
-            is_named = sum(map(bool, names)) > 1 and all(map(COLUMN_NAME.fullmatch, names))
-            widths = (
-                [len(_cells(below, text)) for below in texts[row + 1 : row + 4]] if is_named else []
-            )
-            if is_named and (len(names) in widths or not widths):
-                return row
-        return None
-
-    @cached_property
-    def table(self) -> LogTable | None:
-        """The log as a table, if its header has one of the names.
-
-        Its `lines` count from the header.
-        """
-        if self.header is None:
-            return None
-        text = self.log.texts[self.header].as_py()
-        cells = set(map(letters_of, _cells(text, text)))
-        wanted = [name for name in self.names if letters_of(name) in cells]
-        if not wanted:
-            return None
-        self.log.scope.keep.append(int(self.log.numbers[self.header]))
-        data = joined_lines(self.log.texts[self.header :])
-        return read_csv(data, Layout("csv"), Needs(wanted), Rejects(self.log.name))
 
     def at(self, rows: Int64, names: Collection[str]) -> dict[str, Values]:
-        """Returns the values in some rows, by name. JSON's null is the string `NULL`."""
+        """Returns the values in some rows, by name. A null is the string `NULL`."""
         if not names or not len(rows):
             return {name: Values.absent(len(rows)) for name in names}
-        if self.table is not None:
-            return {
-                name: self._from_table(self.table, name).take(rows).without_unused()
-                for name in names
-            }
+        if records := self._find_records(rows):
+            return {name: _with_nulls(records, name, rows) for name in names}
 
         texts = self.log.texts_at(rows)
-        is_json = matching(texts, r'^\s*\{\s*"')
+        is_json = matching(texts, STARTS_OBJECT)
         if is_json.all():
             return _from_json(texts, names)
         objects = extract_groups(texts, OBJECT).flatten()[0]
@@ -97,41 +54,54 @@ class Columns:
             for name, own in _from_json(objects.fill_null("{}"), names).items()
         }
 
-    def list_keys(self, rows: Int64) -> list[str]:
-        """Returns the names that some rows may have values for."""
-        names = []
-        if self.header is not None:
-            text = self.log.texts[self.header].as_py()
-            names = _cells(text, text)
-        texts = self.log.texts_at(rows)
-        names += [*_list_json_keys(texts), *_list_pair_keys(texts)]
-        return list(filter(str.isidentifier, dict.fromkeys(names)))[:MAX_KEYS]
+    def cells_at(self, rows: Int64, names: Collection[str]) -> dict[str, Values]:
+        """Does what `at` does, but leaves out nulls, which not every container can write."""
+        if records := self._find_records(rows):
+            columns = {name: records.cells(name).take(rows).without_unused() for name in names}
+        else:
+            columns = self.at(rows, names)
+        return {name: cells.only(~cells.among((NULL,))) for name, cells in columns.items()}
+
+    def others_at(self, rows: Int64, known: Collection[str]) -> dict[str, Values]:
+        """Returns the columns that some rows have beside the known ones."""
+        log = self.log
+        names = list(log.header.names) if log.header else []
+        if log.has_lines or log.records is None:
+            texts = log.texts_at(rows)
+            names += [*_list_json_keys(texts), *_list_pair_keys(texts)]
+        else:
+            names += log.records.names
+        keys = list(filter(str.isidentifier, dict.fromkeys(names)))[:MAX_KEYS]
+        keys = [key for key in keys if key not in known]
+        if log.header and log.records is None:
+            lines = Rows(log.numbers, log.texts)
+            log = replace(log, records=read_csv_records(lines, log.header, keys, log.name))
+        return Columns(log).at(rows, keys)
 
     def exists(self, name: str) -> bool:
         """Whether the header or any line has a column."""
-        if self.table is not None and letters_of(name) in map(letters_of, self.table.names()):
+        if self.log.records is not None and self.log.records.has(name):
             return True
         return bool(self.at(np.arange(len(self.log)), [name])[name].present.any())
 
-    def _from_table(self, table: LogTable, name: str) -> Values:
-        spelled = next(
-            (other for other in table.names() if letters_of(other) == letters_of(name)), name
-        )
-        column = table.column(name if name in table.names() else spelled)
-        return scatter([(table.lines - 1 + (self.header or 0), as_strings(column))], len(self.log))
+    def _find_records(self, rows: Int64) -> RecordTable | None:
+        """Returns the log's records, unless some rows have pairs outside of a JSON object."""
+        records = self.log.records
+        if records is not None and records.is_json:
+            return records if self._is_bare_object[rows].all() else None
+        return records
+
+    @cached_property
+    def _is_bare_object(self) -> Bool:
+        assert self.log.records is not None, "it has objects"
+        return self.log.records.is_record & matching(self.log.texts, STARTS_OBJECT)
 
 
-def as_strings(values: Values) -> Values:
-    """Writes the values of a column as a log would."""
-    if values.is_text:
-        return values
-    if isinstance(values.distinct, pa.Int64Array):
-        return Values(values.codes, values.distinct.cast(pa.string()))
-    return values.map(lambda item: item if isinstance(item, str) else exact_json.dumps(item))
-
-
-def _cells(text: str, header: str) -> list[str]:
-    return [cell.strip() for cell in cells_of(text, max(DELIMITERS, key=header.count))]
+def _with_nulls(records: RecordTable, name: str, rows: Int64) -> Values:
+    cells = records.cells(name).take(rows).without_unused()
+    is_null = ~cells.present
+    is_null[is_null] = records.is_null(name, rows[is_null])
+    return cells.or_else(Values.constant(NULL, len(rows)).only(is_null))
 
 
 def _list_json_keys(texts: pa.Array) -> list[str]:
@@ -154,7 +124,7 @@ def _from_json(objects: pa.Array, names: Collection[str]) -> dict[str, Values]:
     for name, values in columns_in(objects, Needs(list(names), verbatim=names)).items():
         is_null = np.zeros(len(values), np.bool_)
         if not values.present.all():
-            is_null = matching(objects, rf'"{re.escape(name.rpartition(".")[2])}"\s*:\s*null')
+            is_null = have_null(objects, name)
         columns[name] = as_strings(values).or_else(Values.constant(NULL, len(values)).only(is_null))
     return columns
 

@@ -22,7 +22,6 @@ from tracekit.inputs.parse.outcomes import has_meaning, with_meaning
 from tracekit.inputs.parse.times.columns import Times, parse_times
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.columns import NULL
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
@@ -41,6 +40,7 @@ from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.mappings.events.channels import channel_contents
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, type_of
 from tracekit.inputs.read.mappings.events.from_rows import Events
+from tracekit.inputs.read.records.table import NULL
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import KINDS, Type
@@ -284,8 +284,8 @@ class Translator:
                 summary = (
                     f"`{batch.clause.name}` needs the field `{fields[0]}`, which this line lacks"
                 )
-                raise self.log.misfit(
-                    batch.rows[is_given.argmin()], summary, batch.line.at, how_to_give(fields[0])
+                raise self.log.lacking(
+                    batch.rows[~is_given], summary, batch.line.at, how_to_give(fields[0])
                 )
 
 

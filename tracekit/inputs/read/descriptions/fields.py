@@ -6,9 +6,9 @@ They come from its settings, the placeholders, ``*``, the headers above it, and 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 
 import numpy as np
 import pyarrow as pa
@@ -18,6 +18,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
+from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.log import (
     DescribedLog,
     count_within,
@@ -25,13 +26,21 @@ from tracekit.inputs.read.descriptions.log import (
     latest,
     scatter,
 )
-from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.language.arithmetic import calculate
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER, REFERENCE, Clause, Line
 from tracekit.inputs.read.language.verbs import HEADER, NEW_RUN
+from tracekit.inputs.read.records.table import NULL, as_ids
 from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import RECORD_KEY
+
+ID_FIELDS = {
+    *("process", "peer", "candidate", "holder", "owner", "node", "successor", "predecessor"),
+    *("message", "request", "txn", "lock", "group", "instance", "snapshot", "position"),
+    *("outcome", "status", "code", *NAMES),
+}
+"""The fields that name something, so that ``2.0`` can only mean ``2``."""
 
 
 @immutable
@@ -159,8 +168,7 @@ class Fields:
         """Adds the other keys of a named event's records, since a monitor may read any of them."""
         if batch.clause.name != "event" or "name" not in batch.fields:
             return batch
-        keys = [key for key in self.columns.list_keys(batch.rows) if key not in batch.fields]
-        columns = Columns(self.log, keys).at(batch.rows, keys)
+        columns = self.columns.others_at(batch.rows, batch.fields)
         others = {
             RECORD_KEY + key: values for key, values in columns.items() if values.present.any()
         }
@@ -233,15 +241,17 @@ class Fields:
         fields = inherited | dict(some.values)
         settings = self.description.settings_of(some.line, clause)
         names = _references(settings)
-        known = self.columns.at(
-            some.rows, sorted(names - {COUNTER, *fields, *self.description.of_headers})
-        )
+        look_up = self.columns.cells_at if some.selector else self.columns.at
+        known = look_up(some.rows, sorted(names - {COUNTER, *fields, *self.description.of_headers}))
         self._require_columns(some, clause, known)
+        fill_in = partial(_fill_in_field, some, set(known))
+        if known:  # An id in a message must still equal the same one in a cell.
+            fields |= {name: as_ids(fields[name]) for name in fields.keys() & ID_FIELDS}
         known |= fields
         writers = self.log.writers.take(some.rows)
         if "process" in settings:
             counter = self._count(some, writers, "file") if COUNTER in names else {}
-            fields["process"] = _fill_in(settings.pop("process"), known | counter, len(some.rows))
+            fields["process"] = fill_in("process", settings.pop("process"), known | counter)
         known["process"] = known.get("process", Values.absent(len(writers))).or_else(
             fields.get("process", writers)
         )
@@ -260,10 +270,11 @@ class Fields:
             counted = writers if is_of_file else fields.get("process", writers)
             known |= self._count(some, counted, f"verb {some.line.clauses.index(clause)}")
 
-        fields |= {name: _fill_in(value, known, len(some.rows)) for name, value in settings.items()}
+        fields |= {name: fill_in(name, value, known) for name, value in settings.items()}
         for name, setting in self.description.calculations_of(some.line, clause).items():
             # What cannot be calculated stays as it is written, for the error message.
-            calculated = calculate(setting, known, len(some.rows))
+            numbers = {one: as_ids(known[one]) for one in known.keys() & REFERENCE.findall(setting)}
+            calculated = calculate(setting, numbers, len(some.rows))
             fields[name] = calculated.or_else(fields[name]).without_unused()
         return {
             name: values.or_else(inherited.get(name, values)) for name, values in fields.items()
@@ -293,11 +304,29 @@ class Fields:
                 continue
             summary = f"{{{name}}} is neither a placeholder of the template nor a column of the log"
             advice = "a column is a key of JSON, a heading of a table, or the key in key=value"
-            raise self.log.misfit(some.rows[0], summary, some.line.at, advice)
+            raise self.log.lacking(some.rows, summary, some.line.at, advice)
 
 
 def _references(settings: Mapping[str, str]) -> set[str]:
     return {name for value in settings.values() for name in REFERENCE.findall(value)}
+
+
+def _fill_in_field(
+    some: Matches, columns: Collection[str], field: str, setting: str, known: Mapping[str, Values]
+) -> Values:
+    """Does what `_fill_in` does, with the cells of some columns as this field needs them."""
+    size = len(some.rows)
+    cells = {name: known[name] for name in REFERENCE.findall(setting) if name in columns}
+    is_id = field in ID_FIELDS and bool(columns)
+    is_compound = field in ("command", "value") and len(cells) > 1
+    if is_id or (some.selector and (is_compound or field == "command")):
+        cells = {name: as_ids(values) for name, values in cells.items()}
+    if some.selector and is_compound:  # In `{op} {key} {value}`, a delete has no value.
+        is_given = np.logical_or.reduce([values.present for values in cells.values()])
+        nulls = Values.constant(NULL, size).only(is_given)
+        cells = {name: values.or_else(nulls) for name, values in cells.items()}
+    filled = _fill_in(setting, {**known, **cells}, size)
+    return as_ids(filled) if is_id else filled
 
 
 def _fill_in(setting: str, known: Mapping[str, Values], size: int) -> Values:

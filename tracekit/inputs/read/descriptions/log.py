@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Any
 
 import numpy as np
@@ -15,6 +16,9 @@ from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.chunk_scope import ChunkScope
+from tracekit.inputs.read.records.finding import Header, read_json_records
+from tracekit.inputs.read.records.table import SAMPLE, RecordTable, describe_filled
+from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.building.assemble import file_order
 
 
@@ -27,21 +31,39 @@ class DescribedLog:
     name: what messages call the file.
     numbers: the line number of each row.
     writers: the process of each row unless it names another: the file, or a container in it.
+    source: the text of each row, or a table that writes its rows as JSON if they are needed.
+    records: the cells of the rows, if they are a table or a template may select by them.
+    header: the row that looks like a table's header, even if none of its columns is used.
     """
 
     name: str
     numbers: Int64
-    texts: pa.Array
+    source: pa.Array | LogTable
     writers: Values
     scope: ChunkScope
+    records: RecordTable | None = None
+    header: Header | None = None
 
     def __len__(self) -> int:
         return len(self.numbers)
 
+    @property
+    def has_lines(self) -> bool:
+        """Whether the rows were written as text."""
+        return not isinstance(self.source, LogTable)
+
+    @cached_property
+    def texts(self) -> pa.Array:
+        """The text of each row."""
+        return self.source.texts if isinstance(self.source, LogTable) else self.source
+
     def texts_at(self, rows: Int64) -> pa.Array:
-        """Returns the texts of rows in ascending order."""
-        is_every_row = len(rows) == len(self) and np.diff(rows).all()
-        return self.texts if is_every_row else self.texts.take(rows)
+        """Returns the texts of some rows."""
+        if len(rows) == len(self) and (np.diff(rows) > 0).all():
+            return self.texts
+        if isinstance(self.source, LogTable) and "texts" not in vars(self):
+            return self.source.texts_at(rows)
+        return self.texts.take(rows)
 
     def place(self, row: int) -> str:
         """Returns ``file:line``."""
@@ -49,12 +71,23 @@ class DescribedLog:
 
     def text(self, row: int) -> str:
         """Returns a line, shortened for a message."""
-        return shorten(" ".join(self.texts[int(row)].as_py()[:1000].split()), 200)
+        return shorten(" ".join(self.texts_at(np.array([row]))[0].as_py()[:1000].split()), 200)
 
     def misfit(self, row: int, summary: str, at: str, help: str) -> TracekitError:
         """Returns error TK213 for a line that contradicts its meaning."""
         found = clean(f"{self.place(row)}  {self.text(row)}")
         return TracekitError("TK213", clean(summary), at=at, found=found, help=help)
+
+    def lacking(self, rows: Int64, summary: str, at: str, help: str) -> TracekitError:
+        """Returns error TK213 for rows that lack a field. Of records, it lists the filled columns."""
+        if self.records is not None:
+            filled = self.records.list_filled(rows)
+        else:
+            first = self.texts_at(rows[:SAMPLE])
+            filled = read_json_records(first, ()).list_filled(np.arange(len(first)))
+        if filled:
+            help = f"{help}\n{describe_filled(filled)}"
+        return self.misfit(rows[0], summary, at, help)
 
     def carry_down(self, values: Values) -> Values:
         """Fills each row without a value from the nearest row above it that has the same writer."""

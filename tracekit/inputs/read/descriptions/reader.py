@@ -9,17 +9,12 @@ from itertools import pairwise
 from pathlib import Path
 
 import numpy as np
+import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, concat, order_by, unique
-from tracekit.inputs.open.escape_codes import IN_JSON
+from tracekit.base.arrays import Bool, Int64, concat, order_by, unique
 from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse.columns import collector_paused
-from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
-from tracekit.inputs.parse.json.messages import remove_from_messages
-from tracekit.inputs.parse.json.steps import first_names
-from tracekit.inputs.parse.lines import split_lines
-from tracekit.inputs.parse.times.looks import COLUMNS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.chunk_scope import ChunkScope
@@ -27,6 +22,7 @@ from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.doubts.announcements import find_announcements
 from tracekit.inputs.read.descriptions.doubts.cut_values import Longer, Tails
+from tracekit.inputs.read.descriptions.doubts.empty_cells import EmptyCells
 from tracekit.inputs.read.descriptions.doubts.endings import doubt_endings
 from tracekit.inputs.read.descriptions.doubts.near_misses import doubt_near_misses
 from tracekit.inputs.read.descriptions.doubts.placeholders import (
@@ -36,10 +32,13 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 )
 from tracekit.inputs.read.descriptions.doubts.statuses import offer_statuses
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
+from tracekit.inputs.read.descriptions.doubts.unselected_rows import add_unselected
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Batch, Fields
 from tracekit.inputs.read.descriptions.log import DescribedLog
-from tracekit.inputs.read.descriptions.matching import Matcher, Matches, merge_matches
+from tracekit.inputs.read.descriptions.matching.lines import Matcher, Matches, merge_matches
+from tracekit.inputs.read.descriptions.matching.records import RecordMatcher
+from tracekit.inputs.read.descriptions.opening import open_lines, open_rows
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.runs.runner_output import RunnerOutput
@@ -51,9 +50,7 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.inputs.read.mappings.rows.table import without_extensions
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 
@@ -61,7 +58,7 @@ from tracekit.trace.trace import Trace
 def read_described(
     path: Path,
     mapping: MappingFile,
-    data: bytes | None = None,
+    data: bytes | pa.Table | None = None,
     scope: ChunkScope | None = None,
     *,
     writers: Values | None = None,
@@ -71,7 +68,7 @@ def read_described(
 ) -> list[Trace]:
     """Returns an unlinked trace for each run in a file, or a single one without events.
 
-    data: clean text that replaces the file's contents.
+    data: clean text or a table that replaces the file's contents.
     writers: the container or host of each line, if the file has several.
     reads_near_misses: whether to read them as if they had matched.
     longer: a field that also takes some of the text that follows it.
@@ -84,11 +81,10 @@ def read_described(
     scope = scope or ChunkScope()
     if data is None:
         data = read_text(path, mapping.layout.encoding)
-    if writers is None and _uses_columns_of_documents(mapping, data):
-        scope.require_whole("JSON that is not one object per line", "write one object per line")
-        data = at_first_lines(data, first_names(_column_names(mapping)), path.name)
-    log = _split(path, data, mapping, scope, writers)
-    ledger = Ledger(path.name, DRAFTED if mapping.drafted else mapping.name, data, scope=scope)
+    if isinstance(data, bytes):
+        log, ledger = open_lines(path, mapping, data, scope, writers)
+    else:
+        log, ledger = open_rows(path, mapping, data)
     reread = partial(read_described, path, data=data, writers=writers)
     with collector_paused():
         return _read(
@@ -108,9 +104,8 @@ def _read(
     reads_near_misses: bool,
 ) -> list[Trace]:
     description = Description(mapping.lines)
-    columns = Columns(log, dict.fromkeys([*description.references, *COLUMNS]))
-    matcher = Matcher(log, description, is_drafted=mapping.drafted)
-    matches, leftovers = _match(matcher, columns, ledger.data, reads_near_misses)
+    columns = Columns(log)
+    matches, leftovers, is_free = _match(log, mapping, ledger.data, reads_near_misses)
     tails = Tails(log, description, is_drafted=mapping.drafted)
     if longer:
         matches = [tails.lengthen(some, longer) for some in matches]
@@ -119,11 +114,13 @@ def _read(
     batches = list(fields.batches(matches))
     line_times = find_line_times(columns, description, matches, batches, mapping.zone)
     translator = Translator(log, description, line_times, mapping.zone)
+    empty_cells = EmptyCells(log, description)
 
     def translate(some: Iterable[Batch]) -> Events:
         if not mapping.drafted:
             some = map(fields.with_other_keys, some)
-        return translator.translate(list(some))
+        filled = list(map(empty_cells.fill_arguments, some))
+        return empty_cells.fill_results(translator.translate(filled), filled)
 
     events = translate(batches)
     output = RunnerOutput(log)
@@ -162,7 +159,7 @@ def _read(
             read_run = partial(_read_one, reread, number, mapping)
             guesses.made.append(doubt_copies(log, copies, ledger.data, read_run))
         traces.append(build_run(path, own, translator, guesses, number))
-    accountant = Accountant(log, ledger, matches, matcher.is_free, leftovers, announcements)
+    accountant = Accountant(log, ledger, matches, is_free, leftovers, announcements)
     last = accountant.close(traces.pop(), mapping, batches, tails)
     traces = [replace(trace, accounts=last.accounts, set_aside=last.set_aside) for trace in traces]
     traces.append(last)
@@ -176,27 +173,38 @@ def _read(
         doubts = (
             *output.guess(late_lines.remove(own), build),
             *late_lines.doubt(own, build),
+            *empty_cells.doubt(own, build),
         )
         finished.append(output.mark(replace(trace, inferred=(*trace.inferred, *doubts)), own))
     return finished
 
 
 def _match(
-    matcher: Matcher, columns: Columns, data: bytes, reads_near_misses: bool
-) -> tuple[list[Matches], Leftovers]:
-    """Returns the matches of each template, and the lines that have none."""
-    if columns.table is not None:
-        matcher.is_free[columns.header] = False
+    log: DescribedLog, mapping: MappingFile, data: bytes, reads_near_misses: bool
+) -> tuple[list[Matches], Leftovers, Bool]:
+    """Returns the matches of each template, the doubtful lines, and which rows have no match."""
+    description = Description(mapping.lines)
+    if mapping.drafted:
+        matcher = Matcher(log, description, is_drafted=True)
+    else:
+        matcher = RecordMatcher(log, description, mapping.layout.by_cells)
+    is_free = matcher.is_free
+    if log.header and log.records and log.records.is_csv:
+        is_free &= numbers_of(pc.not_equal(log.texts, log.texts[log.header.row]))
     matches = matcher.match_all()
-    if columns.header == 0:
-        matcher.is_free[0] = False
+    if log.header and log.header.row == 0:
+        is_free[0] = False
+    if log.records:
+        is_free &= ~log.records.is_layout
+
     leftovers = UnmatchedLines(matcher, matches).sort(data)
+    leftovers = add_unselected(leftovers, log, matches, is_free, data)
     if reads_near_misses:
         for near in leftovers.near_misses:
             matches = [
                 merge_matches(own, near) if own.line is near.line else own for own in matches
             ]
-    return matches, leftovers
+    return matches, leftovers, is_free
 
 
 def _rebuild(
@@ -237,44 +245,6 @@ def _read_longer(
 ) -> Trace:
     with_tails = partial(_read_one, partial(read, longer=longer), number, mapping)
     return read_if_possible(with_tails, partial(_read_one, read, number, mapping))
-
-
-def _column_names(mapping: MappingFile) -> set[str]:
-    references = set(Description(mapping.lines).references)
-    return references - {COUNTER, *(name for line in mapping.lines for name in line.placeholders)}
-
-
-def _uses_columns_of_documents(mapping: MappingFile, data: bytes) -> bool:
-    """Whether the log starts like JSON with a line per key, and the lines describe its objects."""
-    return (
-        is_indented(data)
-        and bool(_column_names(mapping))
-        and all(line.height == 1 for line in mapping.lines)
-    )
-
-
-def _split(
-    path: Path, data: bytes, mapping: MappingFile, scope: ChunkScope, writers: Values | None
-) -> DescribedLog:
-    numbers, texts = split_lines(data)
-    if b"\\" in data and b"\\u001" in data:  # A single byte is far quicker to look for.
-        texts = remove_from_messages(texts, IN_JSON)
-    is_blank = numbers_of(pc.ascii_is_space(texts))
-    if is_blank.any():
-        numbers = numbers[~is_blank]
-        texts = texts.filter(~is_blank)
-    if writers is not None:
-        return DescribedLog(
-            path.name, numbers, texts, writers.take(np.minimum(numbers, len(writers)) - 1), scope
-        )
-    name = mapping.layout.file_names.get(str(path)) or mapping.layout.file_names.get(path.name)
-    return DescribedLog(
-        path.name,
-        numbers,
-        texts,
-        Values.constant(name or without_extensions(path), len(numbers)),
-        scope,
-    )
 
 
 def split_runs(

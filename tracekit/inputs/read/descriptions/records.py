@@ -24,7 +24,7 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import describe_unrea
 from tracekit.inputs.read.descriptions.events import DATA, Translator
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import DescribedLog
-from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.descriptions.reader import split_runs
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
@@ -90,7 +90,7 @@ class Records:
         Raises TracekitError TK213 if a value contradicts its meaning.
         """
         description = Description(mapping.lines)
-        fields = Fields(self.log, description, self.matches, Columns(self.log, ()))
+        fields = Fields(self.log, description, self.matches, Columns(self.log))
         translator = Translator(self.log, description, None, mapping.zone)
         events = translator.translate(list(fields.batches(self.matches)))
         uses = tuple(map(self._use, self.matches))

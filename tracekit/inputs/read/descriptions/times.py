@@ -22,8 +22,9 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import DescribedLog, scatter
-from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.records.roles import list_times, names_own_time, unit_of
 from tracekit.trace.columns import matching
 
 
@@ -66,14 +67,19 @@ def _find_candidates(
 ) -> Iterator[tuple[Values, str | None]]:
     """Yields the strings that may be the rows' times, each with the unit in its column's name."""
     log = columns.log
-    expression = _choose_expression(log, matches, rows) if columns.table is None else None
+    has_prefixes = log.records is None or log.records.is_json
+    expression = _choose_expression(log, matches, rows) if has_prefixes else None
     if expression and avoid_values(expression, _first_lines(log, description, matches)):
         yield _extract(log, rows, expression), None
-    for name, sample in columns.at(rows[:SAMPLE], COLUMNS).items():
+    names = list(COLUMNS)
+    if log.records and any(some.selector and some.selector.names for some in matches):
+        own = filter(names_own_time, list_times(log.records))
+        names += [name for name in own if name not in description.references]
+    for name, sample in columns.at(rows[:SAMPLE], names).items():
         if sample.present.all():
             yield (
                 scatter([(rows, columns.at(rows, [name])[name])], len(log)),
-                name.partition("_")[2] or None,
+                "days" if name == "time_days" else unit_of(name),
             )
 
 

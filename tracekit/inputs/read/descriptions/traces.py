@@ -15,7 +15,6 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.times.columns import Times
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.columns import as_strings
 from tracekit.inputs.read.descriptions.doubts.paxos_instances import doubt_instances
 from tracekit.inputs.read.descriptions.events import HAS_ENTRY, ORIGIN, WHOLE, Translator
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
@@ -40,6 +39,7 @@ from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.timing import Timeline
 from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.inputs.read.records.table import as_strings
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.order.precedence.real_time import break_ties
 from tracekit.trace.columns import from_arrow
@@ -105,7 +105,7 @@ def build_run(
         guesses.made.append(Guess(Assumed.READER, "there is one transaction", evidence, "txn=1"))
 
     guesses.mapping = replace(guesses.mapping, run=run, processes=())
-    reader = ColumnReader(LogTable(log.numbers, log.texts, {}), Rejects(log.name), guesses)
+    reader = ColumnReader(LogTable(log.numbers, pa.nulls(len(log)), {}), Rejects(log.name), guesses)
     trace = build_trace(path, guesses, reader, replace(events, columns=columns))
     trace = _with_lists(replace(trace, columns={**trace.columns, **clocks}), entries)
     if description.names_files:  # A process may have no line that matches.
@@ -258,5 +258,5 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
         guesses.mapping = replace(guesses.mapping, in_order=False)
     log = translator.log
     timeline = Timeline([columns], zones, log.numbers[events.rows], guesses)
-    timeline.settle(lambda rows: log.texts.take(events.rows[rows]))
+    timeline.settle(lambda rows: log.texts_at(events.rows[rows]))
     return replace(events, columns=columns)

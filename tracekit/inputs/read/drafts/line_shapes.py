@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 
 from tracekit.english.lists import word_list
 from tracekit.inputs.parse.times.spellings import TIMES
-from tracekit.inputs.read.descriptions.templates import BRACKETED, QUOTED
+from tracekit.inputs.read.descriptions.matching.templates import BRACKETED, QUOTED
 from tracekit.inputs.read.language.line import MAX_PLACEHOLDERS, PART
 
 VALUE = "{}"

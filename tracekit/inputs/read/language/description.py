@@ -13,7 +13,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.spelling import near_miss, split_words
 from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES, STATUS_NAMES
 from tracekit.english.outcomes import Meaning
-from tracekit.errors import nearest
+from tracekit.errors import TracekitError, nearest
 from tracekit.history.intervals import READS
 from tracekit.inputs.read.language.arithmetic import RANGE_VERBS, is_range, is_sum
 from tracekit.inputs.read.language.line import REFERENCE, Clause, Line, invalid_line
@@ -50,6 +50,15 @@ OWN_STATE = ("term", "raft.term", "token", "lamport", "vclock")
 RESPONSES = ("ok", "fail", "info")
 OUTCOME_NAMES = {*RESULT_NAMES, *ERROR_NAMES, *STATUS_NAMES, "outcome", "rc", "success", "ok"}
 """The last words of the names that stand for `outcome`, as in ``{http_status}``."""
+
+
+class MissingFieldError(TracekitError):
+    """Error TK211 for a verb that lacks a field. Whoever knows the logs can list their columns."""
+
+    def __init__(self, summary: str, line: Line, field: str) -> None:
+        super().__init__("TK211", summary, at=line.at, help=how_to_give(field))
+        self.template = line.template
+        self.field = field
 
 
 @immutable
@@ -304,7 +313,7 @@ class Description:
             for need in (*self.needs_of(line, clause), *self._needs_of_others(clause)):
                 if not is_met(need, self.fields_of(line, clause)):
                     summary = f"`{clause.name}` needs the field `{need.replace('|', '` or `')}`"
-                    raise invalid_line(summary, line.at, help=how_to_give(need.partition("|")[0]))
+                    raise MissingFieldError(summary, line, need.partition("|")[0])
 
     def _refuse_wrong_ranges(self, line: Line, clause: Clause) -> None:
         calculations = self.calculations_of(line, clause)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 
@@ -149,6 +149,29 @@ def parse_line(text: str, at: str = "") -> Line:
     return line
 
 
+def share_instants(lines: Sequence[Line]) -> tuple[Line, ...]:
+    """Moves ``took=0`` from ``*`` to each whole call that does not say how long it took."""
+
+    def states_it(clause: Clause) -> bool:
+        return not clause.name and clause.settings.get("took") == "0"
+
+    def move(line: Line, clause: Clause) -> Clause:
+        settings = dict(clause.settings)
+        roles = {name.partition("_")[0] for name in (*line.placeholders, *settings)}
+        if states_it(clause):
+            del settings["took"]
+        elif "f" in clause.verb.constants and roles.isdisjoint(("took", "start")):
+            settings["took"] = "0"
+        return replace(clause, settings=settings)
+
+    if not any(states_it(line.clauses[0]) for line in lines):
+        return tuple(lines)
+    return tuple(
+        replace(line, clauses=tuple(move(line, clause) for clause in line.clauses))
+        for line in lines
+    )
+
+
 def invalid_line(
     summary: str, at: str, *, want: str | None = None, help: str = ""
 ) -> TracekitError:
@@ -198,6 +221,11 @@ def _build_clause(name: str, verb: Verb, settings: Mapping[str, str]) -> Clause:
 
 
 def _unknown_verb(word: str, at: str) -> TracekitError:
+    if word == "VERB":
+        advice = f"leave out the lines that do not matter; {MANUAL} lists each verb's fields"
+        return invalid_line(
+            "replace VERB with what happened", at, want=describe_verbs(), help=advice
+        )
     prefix = word.partition(".")[0]
     of_domain = [name for name in verb_names() if name.startswith(f"{prefix}.") and "." in word]
     if of_domain:

@@ -165,6 +165,7 @@ class Layout:
     logs_calls_first: whether each call has a line before it is made, so that half a last record
         hides nothing.
     is_joined: whether ``--join`` says that all tests in the log are one run.
+    by_cells: the lines whose templates have matched cells in some log of the run.
     file_names: by the name of a file, its ``@file``, if another file of the run has the same
         `stem`.
     """
@@ -184,6 +185,7 @@ class Layout:
     logs_calls_first: bool = False
     file_names: Mapping[str, str] = field(default_factory=dict)
     is_joined: bool = field(default=False, kw_only=True)
+    by_cells: frozenset[str] = field(default=frozenset(), kw_only=True)
 
     @property
     def slots(self) -> set[str]:

@@ -146,9 +146,9 @@ def mapping_of_lines(texts: Sequence[str]) -> MappingFile:
 
 def _parse_lines(places: Mapping[str, str]) -> tuple[Line, ...]:
     from tracekit.inputs.read.language.description import Description
-    from tracekit.inputs.read.language.line import parse_line
+    from tracekit.inputs.read.language.line import parse_line, share_instants
 
-    lines = tuple(parse_line(text, place) for text, place in places.items())
+    lines = share_instants([parse_line(text, place) for text, place in places.items()])
     Description(lines).validate()
     return lines
 

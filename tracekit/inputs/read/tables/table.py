@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import ast
+import json
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from copy import copy
 from typing import Any, NamedTuple, Self
 
@@ -92,7 +95,7 @@ class LogTable:
             whole = self.columns.get(steps[0].name if steps else "", Values.absent(len(self)))
             exact = path in self.needs.verbatim
             self.columns[path] = whole.map(
-                lambda value: follow(_parse_embedded(value, exact), steps[1:])
+                lambda value: follow(parse_embedded(value, exact=exact), steps[1:])
             )
         return self.columns[path]
 
@@ -122,11 +125,14 @@ class LogTable:
         return rows
 
 
-def _parse_embedded(value: Any, exact: bool) -> Any:
-    """Parses a string that holds a JSON object or array, and returns anything else unchanged."""
-    try:
-        if isinstance(value, str) and value[:1] in ("{", "["):
-            return parse(value, exact=exact)
+def parse_embedded(value: Any, *, exact: bool) -> Any:
+    """Parses a string that holds an object or a list, and returns anything else unchanged."""
+    if not isinstance(value, str) or value[:1] not in ("{", "["):
         return value
-    except (ValueError, RecursionError):
-        return value
+    with suppress(ValueError, RecursionError):
+        return parse(value, exact=exact)
+    # pandas writes them as Python prints them.
+    with suppress(ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
+        if value.startswith(("{'", "[{'", "['")) and "\\" not in value:
+            return parse(json.dumps(ast.literal_eval(value)), exact=exact)
+    return value

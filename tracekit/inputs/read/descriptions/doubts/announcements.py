@@ -24,8 +24,8 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.fields import Batch, Fields
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, latest, scatter
-from tracekit.inputs.read.descriptions.matching import Matches
-from tracekit.inputs.read.descriptions.templates import fixed_words, stem_of
+from tracekit.inputs.read.descriptions.matching.lines import Matches
+from tracekit.inputs.read.descriptions.matching.templates import fixed_words, stem_of
 from tracekit.inputs.read.language.description import Description
 
 

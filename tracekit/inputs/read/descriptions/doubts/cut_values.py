@@ -32,8 +32,8 @@ from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import DescribedLog
-from tracekit.inputs.read.descriptions.matching import Matches
-from tracekit.inputs.read.descriptions.templates import VALUE, compile_line
+from tracekit.inputs.read.descriptions.matching.lines import Matches
+from tracekit.inputs.read.descriptions.matching.templates import VALUE, compile_line
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
 from tracekit.trace.columns import numbers_of

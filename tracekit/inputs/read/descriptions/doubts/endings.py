@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from tracekit.base.statements import Assumed
-from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.language.description import Description
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess

@@ -12,7 +12,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import hold_any
-from tracekit.inputs.read.descriptions.templates import (
+from tracekit.inputs.read.descriptions.matching.templates import (
     AMOUNT,
     NUMBER,
     Part,

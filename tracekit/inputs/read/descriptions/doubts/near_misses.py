@@ -16,7 +16,7 @@ from tracekit.base.words import clean, listed
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.descriptions.log import DescribedLog
-from tracekit.inputs.read.descriptions.templates import (
+from tracekit.inputs.read.descriptions.matching.templates import (
     MAX_ENDING,
     MIN_STEM,
     VALUE,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import field, replace
 from functools import cached_property, partial
 
 import numpy as np
@@ -13,6 +13,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
+from tracekit.inputs.parse.lines import joined_lines
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.regex.prefilter import search_with_words
 from tracekit.inputs.read.accounts.damage import GLUE, hold_any
@@ -20,8 +21,8 @@ from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.descriptions.doubts.fragments import Fragments
 from tracekit.inputs.read.descriptions.doubts.misreadings import as_misread
 from tracekit.inputs.read.descriptions.doubts.near_misses import compile_near
-from tracekit.inputs.read.descriptions.matching import Matcher, Matches, as_matches
-from tracekit.inputs.read.descriptions.templates import fixed_words, has_letters, stem_of
+from tracekit.inputs.read.descriptions.matching.lines import Matcher, Matches, as_matches
+from tracekit.inputs.read.descriptions.matching.templates import fixed_words, has_letters, stem_of
 from tracekit.inputs.read.language.verbs import IGNORE, NEW_RUN
 from tracekit.trace.columns import matching, numbers_of
 
@@ -41,6 +42,7 @@ class Leftovers:
     mistyped: those of them that have a word in place of a number.
     undecoded: rows that are not text.
     breaks: by place, where a line breaks off that may be a shorter message (`Shape.breaks_at`).
+    broken: rows that are damaged records, which any selector might have chosen.
     """
 
     near_misses: Sequence[Matches]
@@ -48,6 +50,7 @@ class Leftovers:
     mistyped: Sequence[Matches]
     undecoded: Int64
     breaks: Mapping[str, str]
+    broken: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
 
     @property
     def near_rows(self) -> Int64:
@@ -61,18 +64,22 @@ class UnmatchedLines:
     def __init__(self, matcher: Matcher, matches: Sequence[Matches]) -> None:
         self.matcher = matcher
         self.log = matcher.log
-        self.matches = matches
+        self.matches = [some for some in matches if not some.selector]
         self.breaks: dict[str, str] = {}
         # Sharing only punctuation with a template means nothing.
         self.worded = [
-            some for some in matches if not some.line.has(IGNORE) and has_letters(some.line)
+            some for some in self.matches if not some.line.has(IGNORE) and has_letters(some.line)
         ]
 
     def sort(self, data: bytes) -> Leftovers:
-        """Returns those that are not chatter, given the log's text.
+        """Returns those that are not chatter, given the log's text if it has any.
 
         The ledger judges most lines of a drafted log, since any of them may matter.
         """
+        if all(some.line.has(IGNORE) for some in self.matches):
+            nothing = np.zeros(0, np.int64)
+            return Leftovers([], nothing, [], nothing, {})
+        data = data or joined_lines(self.log.texts)
         is_drafted = self.matcher.is_drafted
         is_left = self.matcher.is_free.copy()
         near_misses = [] if is_drafted else self._find_near_misses()
@@ -132,7 +139,8 @@ class UnmatchedLines:
             rows, texts = self.matcher.search(some.line, expressions.near, among)
             is_misfit[rows] = True
             if len(unusual):
-                is_misfit[unusual[expressions.near.found_in(normalized)]] = True
+                visible = self.matcher.as_seen_by(some.line, normalized)
+                is_misfit[unusual[expressions.near.found_in(visible)]] = True
             if len(rows):
                 fits = expressions.untyped.found_in(texts)
                 groups = expressions.untyped.extract(texts.filter(fits)).flatten()

@@ -13,10 +13,11 @@ import pyarrow as pa
 from tracekit.base.immutable import immutable
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
-from tracekit.inputs.read.descriptions.templates import compile_line, fixed_words
+from tracekit.inputs.read.descriptions.matching.templates import compile_line, fixed_words
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import PART, Line
 from tracekit.inputs.read.language.verbs import DIRECTIVES
+from tracekit.inputs.read.records.selectors import parse_selector
 from tracekit.trace.provenance.accounts import Account, TemplateUse
 
 STEM = 4
@@ -113,6 +114,10 @@ def _matches_nothing(
         "copy a line from the log and mark its values; {name} takes one word, {name...} several, "
         "and ... any text"
     )
+    if parse_selector(line.template):
+        advice = (
+            "COLUMN=VALUE selects by a whole cell if the log has that column, and is otherwise text"
+        )
     if nearest and _matches(line, nearest.example, description):
         advice = (
             "an earlier template takes such lines; put this one first, "

@@ -17,13 +17,13 @@ from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.columns import NULL
 from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, select
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, latest
 from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.blanks import WRITES
 from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
 from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.inputs.read.records.table import NULL
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.trace import OUTCOME_WORD
 
@@ -223,7 +223,9 @@ def refuse_events(
     if is_wrong.any():
         first = int(is_wrong.argmax())
         origin = events.columns[ORIGIN]
-        raise log.misfit(events.rows[first], summary, origin.labels[origin.codes[first]], advice)
+        raise log.lacking(
+            events.rows[is_wrong], summary, origin.labels[origin.codes[first]], advice
+        )
 
 
 def _with_arguments(events: Events) -> Events:

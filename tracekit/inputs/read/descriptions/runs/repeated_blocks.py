@@ -20,6 +20,7 @@ import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.inputs.parse.lines import joined_lines
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.events import ORIGIN
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN
@@ -59,6 +60,7 @@ def find_copies(log: DescribedLog, events: Events) -> Int64:
 
 def doubt_copies(log: DescribedLog, rows: Int64, data: bytes, read: Callable[..., Trace]) -> Guess:
     """Returns the guess that some rows are new events. read: takes another text as `data`."""
+    data = data or joined_lines(log.texts)
     evidence = f"the lines from {log.place(rows[0])} on repeat an earlier block"
     return guess_separate_events(evidence, partial(_read_without, log.numbers[rows], data, read))
 

@@ -34,7 +34,8 @@ class RunnerOutput:
 
     def __init__(self, log: DescribedLog) -> None:
         self.log = log
-        self.tests = [] if log.scope.is_chunked else find_tests(log.texts, log.numbers)
+        is_whole_text = log.has_lines and not log.scope.is_chunked
+        self.tests = find_tests(log.texts, log.numbers) if is_whole_text else []
         self._last_lines = np.array([test.last_line for test in self.tests], np.int64)
         self._first_rows = np.searchsorted(log.numbers, [test.first_line for test in self.tests])
         self._possible_starts = self._first_rows[:0]

@@ -21,7 +21,7 @@ import pyarrow as pa
 
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
-from tracekit.inputs.read.descriptions.templates import compile_line
+from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.drafts.guesses import any_of
 from tracekit.inputs.read.drafts.line_shapes import is_sentence, message_of, shorten_values
 from tracekit.inputs.read.drafts.prose.protocols import raft

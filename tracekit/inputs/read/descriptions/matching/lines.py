@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import field, replace
+from functools import cached_property
 from itertools import dropwhile, takewhile
 
 import numpy as np
@@ -20,7 +21,7 @@ from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.damage import Damage, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, scatter
-from tracekit.inputs.read.descriptions.templates import (
+from tracekit.inputs.read.descriptions.matching.templates import (
     MIN_STEM,
     Expressions,
     compile_line,
@@ -32,6 +33,7 @@ from tracekit.inputs.read.descriptions.templates import (
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.verbs import IGNORE
+from tracekit.inputs.read.records.selectors import Selector
 from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.trace.columns import matching, numbers_of
 
@@ -54,6 +56,9 @@ class Matches:
     glued: more rows that it matched, but in which some template matches another part too, and
         which are not lists.
     damaged: more rows that it matched, but into which another line has run.
+    shared: those of `rows` that are records in which a template matches another part too.
+    selector: what has chosen the rows, if their cells have.
+    basis: see `TemplateUse`.
     """
 
     line: Line
@@ -63,6 +68,9 @@ class Matches:
     behind: pa.Array
     glued: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
     damaged: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
+    shared: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
+    selector: Selector | None = None
+    basis: str = ""
 
     @property
     def covered(self) -> Int64:
@@ -85,16 +93,23 @@ class Matcher:
     ) -> None:
         self.log = log
         self.description = description
-        self.damage = Damage(log.texts, log.scope)
         self.is_drafted = is_drafted
         self.compiled = [(line, compile_line(line, description)) for line in description.templates]
         self.is_free = np.ones(len(log), np.bool_)
         self.lead_ins: list[tuple[Int64, pa.Array]] = []
-        self._may_match = _find_candidates(log, description.templates)
+
+    @cached_property
+    def damage(self) -> Damage:
+        """The judge of damaged lines."""
+        return Damage(self.log.texts, self.log.scope)
+
+    @cached_property
+    def _may_match(self) -> Bool:
+        return _find_candidates(self.log, self.description.templates)
 
     def match_all(self) -> list[Matches]:
         """Returns the matches of each template."""
-        matches = [self._match(line, expressions) for line, expressions in self.compiled]
+        matches = [self._match(line, own, self.is_free) for line, own in self.compiled]
         return list(map(self._with_quoted_texts, matches))
 
     def expressions_of(self, line: Line) -> Expressions:
@@ -106,16 +121,18 @@ class Matcher:
         line = some.line
         if not find_quoted(line, self.description):
             return some
-        more = self._match(line, compile_line(line, self.description, fills_quotes=True))
+        expressions = compile_line(line, self.description, fills_quotes=True)
+        more = self._match(line, expressions, self.is_free)
         return replace(
             merge_matches(some, more) if len(more.rows) else some,
             before=some.before if len(some.rows) else more.before,
             glued=concat(some.glued, more.glued),
             damaged=concat(some.damaged, more.damaged),
+            shared=concat(some.shared, more.shared),
         )
 
-    def _match(self, line: Line, expressions: Expressions) -> Matches:
-        rows, texts = self.search(line, expressions.found, self.is_free)
+    def _match(self, line: Line, expressions: Expressions, among: Bool) -> Matches:
+        rows, texts = self.search(line, expressions.found, among)
         if self.is_drafted and line.is_optional and len(rows):
             is_plain = ~_say_more(line, expressions, texts)
             rows = rows[is_plain]
@@ -131,8 +148,11 @@ class Matcher:
         is_glued = self._match_again(line, expressions, groups)
         origins, items = self._read_lists(line, expressions, groups, is_glued)
         is_glued[origins] = False
+        is_glued, shared = self._keep_records(line, rows, groups, is_glued)
         is_damaged = self.have_seams(line, texts, groups) & ~is_glued
-        if self.damage.is_usual(str(line), self.log.numbers[rows], is_damaged):
+        if self.log.has_lines and self.damage.is_usual(
+            str(line), self.log.numbers[rows], is_damaged
+        ):
             is_damaged[:] = False
         is_whole = ~is_glued & ~is_damaged
         if not is_whole.all():
@@ -143,7 +163,17 @@ class Matcher:
         if is_whole[origins].any():
             items = [group.filter(is_whole[origins]) for group in items]
             whole = _add_items(whole, as_matches(line, rows[origins[is_whole[origins]]], items))
-        return replace(whole, glued=rows[is_glued], damaged=rows[is_damaged])
+        return replace(whole, glued=rows[is_glued], damaged=rows[is_damaged], shared=shared)
+
+    def _keep_records(
+        self, line: Line, rows: Int64, groups: Sequence[pa.Array], is_glued: Bool
+    ) -> tuple[Bool, Int64]:
+        """Returns which rows with a second match are left out, and `Matches.shared`."""
+        return is_glued, rows[:0]
+
+    def as_seen_by(self, line: Line, texts: pa.Array) -> pa.Array:
+        """Returns the text of some lines that a template can match."""
+        return texts
 
     def _read_lists(
         self, line: Line, expressions: Expressions, groups: Sequence[pa.Array], has_more: Bool
@@ -176,9 +206,11 @@ class Matcher:
 
         Each text has as many lines as the expression spans.
         """
+        if not among.any():
+            return np.zeros(0, np.int64), pa.array([], pa.large_string())
         rows = np.flatnonzero((among & self._may_match)[: max(len(self.log) - line.height + 1, 0)])
         if not len(rows):
-            return rows, self.log.texts[:0]
+            return rows, self.log.texts_at(rows)
         # Searching all lines is cheaper than copying most.
         if line.height == 1 and 2 * len(rows) > len(self.log):
             rows = np.flatnonzero(expression.found_in(self.log.texts) & among)
@@ -202,7 +234,7 @@ class Matcher:
 
     def have_seams(self, line: Line, texts: pa.Array, groups: Sequence[pa.Array]) -> Bool:
         """Returns which matches may have taken a value or a time from another line."""
-        if line.has(IGNORE) or not len(texts):
+        if line.has(IGNORE) or not len(texts) or not self.log.has_lines:
             return np.zeros(len(texts), np.bool_)
         has_seam = self.damage.find_glued(texts)
         last = line.placeholders[-1] if line.placeholders else "time"
@@ -290,7 +322,8 @@ def _find_candidates(log: DescribedLog, lines: Sequence[Line]) -> Bool:
 
     If most lines are chatter, that saves many passes.
     """
-    if len(log) > SLICE and all(_longest_word(line) and line.height == 1 for line in lines):
+    is_long_text = len(log) > SLICE and log.has_lines
+    if is_long_text and all(_longest_word(line) and line.height == 1 for line in lines):
         stems = [stem_of(_longest_word(line)) for line in lines]
         if have_words(stems, log.texts_at(sample(np.arange(len(log))))).mean() < 0.5:
             return have_words(stems, log.texts)

@@ -65,6 +65,7 @@ EDGE = r"(?:\b|[^\w\n])"
 GAP = rf"{EDGE}(?:|.*?{EDGE})"
 """Matches any text that neither begins nor ends inside a word."""
 _IN_QUOTES = re.compile(r"""(["'])\{([^{}]+?)(?:\.\.\.)?\}\\?\1""")
+_JSON_KEY = re.compile(r'(,\s*)?"[\w@.-]+"(\s*:\s*)')
 _TAKES_REST = re.compile(r"\.\.\.$|[^,]\.\.\.\}$")
 
 
@@ -211,7 +212,17 @@ def translate_part(parts: list[Part], position: int, forms: Mapping[str, str]) -
         return rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})"
     if part["gap"]:
         return _gap(neighbors[0], neighbors[-1])
+    if _is_json_separator(part):
+        return "" if part["blank"] else f"{BLANK}*{_escape(part)}{BLANK}*"
     return f"{BLANK}+" if part["blank"] else _escape(part)
+
+
+def _is_json_separator(part: Part) -> bool:
+    """Whether a part is the comma or colon beside a quoted key, or a blank around them."""
+    if '"' not in part.string:
+        return False
+    spans = (key.span(side) for key in _JSON_KEY.finditer(part.string) for side in (1, 2))
+    return any(start <= part.start() < end for start, end in spans)
 
 
 def _gap(previous: Part, following: Part) -> str:

@@ -1,0 +1,91 @@
+"""``--per`` on tables. `tests/laws/test_cells.py` compares the containers."""
+
+from pathlib import Path
+
+import pandas as pd
+import pytest
+
+import tracekit
+from tests.laws.containers import as_csv, as_frame, as_json_lines, as_parquet
+
+pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
+IN_TIME = "event=placed followed by event=shipped within 1s"
+
+
+def orders(**columns):
+    """Three orders of two steps. Each column is a function of the order and the step."""
+    return [
+        {"order_id": order, "event": event}
+        | {name: cell(order, step) for name, cell in columns.items()}
+        for order in range(1, 4)
+        for step, event in enumerate(["placed", "shipped"])
+    ]
+
+
+def judge(table, rule):
+    return tracekit.analyze(table, per="order_id", rule=rule, complete=True)
+
+
+@pytest.mark.parametrize("container", [as_csv, as_json_lines, as_parquet, as_frame])
+class TestInEachContainer:
+    def test_the_time_of_the_order_meets_no_deadline(self, container):
+        rows = orders(created_at=lambda order, _: f"2026-05-01 10:0{order}:00.123")
+        result = judge(container(rows, "run"), IN_TIME)
+        assert result.exit_code == 3 and "`created_at` is not a step's time" in result.rests_on[0]
+
+    @pytest.mark.parametrize(("name", "start"), [("time_ms", 0), ("eventTime", 1_800_000_000_000)])
+    def test_times_may_be_numbers(self, container, name, start):
+        for delay, code in ((501, 0), (5001, 1)):
+            rows = orders(
+                **{name: lambda order, step, gap=delay: start + 10**4 * order + gap * step}
+            )
+            assert judge(container(rows, "run"), IN_TIME).exit_code == code
+
+    def test_the_date_may_have_its_own_column(self, container):
+        rows = orders(date=lambda _, step: f"2026-05-0{step + 1}", time=lambda *_: "10:00:00.123")
+        assert judge(container(rows, "run"), IN_TIME).exit_code == 1
+
+    @pytest.mark.parametrize("step", ["event=shiped", "evnt=shipped", "status=shipped"])
+    def test_a_slip_does_not_pass(self, container, step):
+        result = judge(container(orders(), "run"), f"never {step}")
+        assert result.exit_code == 3 and "event=shipped" in str(result)
+
+    def test_a_step_that_never_occurs_passes(self, container):
+        assert judge(container(orders(), "run"), "never event=refunded").exit_code == 0
+
+    def test_rows_without_times_are_in_order(self, container):
+        rows = orders(service=lambda _, step: f"s{step}")
+        rule = "event=shipped only after event=placed"
+        assert judge(container(rows, "run"), rule).exit_code == 0
+        assert judge(container(rows[::-1], "run"), rule).exit_code == 1
+
+    def test_columns_may_be_named_like_those_of_a_trace(self, container):
+        for kinds in (["send", "receive"], ["in", "out"]):
+            rows = orders(process=lambda *_: "a", kind=lambda _, step, own=kinds: own[step])
+            assert judge(container(rows, "run"), f"never kind={kinds[1]}").exit_code == 1
+
+    def test_a_cell_may_have_line_breaks(self, container):
+        rows = orders(note=lambda *_: "first,\n then refunded")
+        assert judge(container(rows, "run"), "never refunded").exit_code == 1
+
+    def test_partners_that_all_lack_ids_do_not_pass(self, container):
+        rows = orders(order_id=lambda order, step: None if step else order)
+        assert judge(container(rows, "run"), "placed followed by shipped").exit_code == 3
+
+
+def test_a_damaged_row_neither_passes_nor_accuses():
+    Path("run.csv").write_text("order_id,event\n1,placed\n1,shipped\n2,placed\n2,shipped,3\n")
+    for rule in ("event=shipped at most once", "event=placed followed by event=shipped"):
+        assert judge("run.csv", rule).exit_code == 3
+
+
+def test_a_partitioned_table_is_one_table():
+    rows = orders(ts=lambda order, step: pd.Timestamp(2026, 5, 1, 10, order, 9 * step))
+    pd.DataFrame(rows).to_parquet("run", partition_cols=["event"])
+    assert judge("run", IN_TIME).exit_code == 1
+
+
+def test_a_step_selects_the_columns_of_a_trace():
+    history = [("a", "write", "x", 1, 0, 1), ("a", "write", "x", 2, 2, 3)]
+    result = tracekit.analyze(history, per="key", rule="kind=ok f=write at most once")
+    assert result.exit_code == 1

@@ -1,0 +1,1 @@
+"""Finds the template that each line or record matches. Start with `lines.py`."""
