@@ -89,3 +89,15 @@ def test_a_step_selects_the_columns_of_a_trace():
     history = [("a", "write", "x", 1, 0, 1), ("a", "write", "x", 2, 2, 3)]
     result = tracekit.analyze(history, per="key", rule="kind=ok f=write at most once")
     assert result.exit_code == 1
+
+
+def test_a_join_may_repeat_a_column():
+    Path("run.csv").write_text(
+        "order_id,event,order_id\n1,charged,1\n1,charged,1\n2,placed,2\n3,placed,3\n"
+    )
+    assert judge("run.csv", "charged at most once").exit_code == 1
+
+
+def test_a_missing_column_is_not_an_empty_one():
+    result = judge(as_parquet(orders(), "run"), "never event=shipped carrier=")
+    assert result.exit_code == 3 and "no column carrier" in str(result)

@@ -110,6 +110,20 @@ def table(k, a, b, bug):
     yield "all.csv", f"n{b},{'won' if bug else 'lost'},{k}"
 
 
+def cells(k, a, b, bug):
+    if k == 1:
+        yield "all.csv", "who,op,key,value"
+    yield "all.csv", f"n{a},put,k{k},1"
+    yield "all.csv", f"n{a},put,k{k},2"
+    yield "all.csv", f"n{b},get,k{k},{2 - bug}"
+    yield "all.csv", f"n{b},get,other,"
+
+
+def objects(k, a, b, bug):
+    yield "all.jsonl", f'{{"node": {a}, "what": "count", "won": true, "epoch": {k}}}'
+    yield "all.jsonl", f'{{"won": {str(bug).lower()}, "what": "count", "node": {b}, "epoch": {k}}}'
+
+
 def one_run(k, a, b, bug):
     if k == 1:
         yield "all.log", "=== RUN"
@@ -156,6 +170,13 @@ IN_PIECES = {
         "reply {request} is {value} => ok",
     ],
     table: ["won => leader process={node} term={epoch}"],
+    cells: [
+        "* => process={who} key={key} value={value} took=0",
+        "op=put => write",
+        "op=get value= => read",
+        "op=get => read",
+    ],
+    objects: ["what=count won=true => leader process={node} term={epoch}"],
     own_headers: ["{process} enters {term} => header", "{process} wins => leader"],
 }
 LINES = IN_PIECES | {
@@ -179,7 +200,7 @@ def write(system, has_bug, seed=0):
     texts = {}
     for step in range(1, STEPS + 1):
         for file, text in system(step, *draw.sample((1, 2, 3), 2), has_bug and step == 41):
-            noise = "" if system is table else "nothing to do\n" * draw.randrange(3)
+            noise = "" if system in (table, cells) else "nothing to do\n" * draw.randrange(3)
             texts[Path(file)] = f"{texts.get(Path(file), '')}{noise}{text}\n"
     for path, text in texts.items():
         path.parent.mkdir(exist_ok=True)

@@ -63,10 +63,9 @@ class Judge:
         self.rule = rule
         self.steps = steps
         self.settings = settings
-        losses = (Statement(Why.INPUT_SKIPPED, log.losses) for log in self.journal.logs)
-        self.gap = (
-            next(filter(None, losses), None) or self._find_lost_phrase() or self._find_damaged()
-        )
+        gaps = [log.losses for log in self.journal.logs if log.losses]
+        gaps += [gap for step in steps for gap in step.gaps]
+        self.gap = Statement(Why.INPUT_SKIPPED, gaps[0]) if gaps else self._find_lost_phrase()
         self.lines = steps[0].mentions
         self.partners = steps[-1].mentions
         self.findings = Findings(stories, rule, steps, options.listed)
@@ -110,12 +109,6 @@ class Judge:
                 )
                 return Statement(Why.INPUT_SKIPPED, text)
         return None
-
-    def _find_damaged(self) -> Statement | None:
-        rows = [row for step in self.steps for row in step.damaged[:1]]
-        if not rows:
-            return None
-        return Statement(Why.INPUT_SKIPPED, f"the record at {self._cite(rows[0])} is damaged")
 
     def _can_only_help(self, step: StepLines) -> bool:
         """Whether more lines of a step could not break the rule, as with the B that must follow."""

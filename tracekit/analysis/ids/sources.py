@@ -17,6 +17,7 @@ from tracekit.analysis.ids.journal import Journal, LogCells, ServiceLog, is_in_o
 from tracekit.analysis.ids.per import Per, append_pairs, concatenate, parse_per, spell_key
 from tracekit.analysis.ids.tables import OpenLog, is_plain_parquet, open_parquet_log, open_text_log
 from tracekit.base.arrays import Int64, combine_codes, order_by, unique
+from tracekit.base.spelling import letters_of
 from tracekit.inputs.find.process_names import name_files
 from tracekit.inputs.lines.files import LogFiles, is_text, name_apart
 from tracekit.inputs.lines.stacks import find_frames
@@ -38,8 +39,6 @@ from tracekit.vocabulary import find_field
 SAMPLE = 200
 WRITER_KEYS = ("service.instance.id", "service.name", "service", "app", "hostname", "host")
 """A file that several services share names the writer of each line by one of these."""
-TAG_KEYS = ("pid", "process", "thread", "logger")
-"""These tell apart the processes of one writer."""
 TEXT = pa.large_string()
 
 
@@ -76,10 +75,9 @@ def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
 def _open_files(trace: Trace, paths: Sequence[Path], pers: Sequence[Per]) -> Iterator[_File]:
     writers = name_files(paths, join=True)
     has_runs = any(account.run_bounds for account in trace.accounts)
-    keys = (*WRITER_KEYS, *TAG_KEYS)
     for path, name in name_apart(paths).items():
         if not is_text(path):
-            rows = open_parquet_log(path, name, pers, keys)
+            rows = open_parquet_log(path, name, pers)
             yield _File(writers[str(path)], _of_own_run(rows, trace), is_torn=False, losses="")
             continue
         torn_line = _find_torn_line(path)
@@ -88,7 +86,7 @@ def _open_files(trace: Trace, paths: Sequence[Path], pers: Sequence[Per]) -> Ite
         else:
             texts = open_texts(path, name, is_whole=True)
         for log, text in texts.items():
-            rows = open_text_log(text, pers, keys)
+            rows = open_text_log(text, pers)
             writer = writers[str(path)] if log == name else log.removesuffix(f" in {name}")
             if rows.lines:
                 yield _File(writer, rows, rows.lines.numbers[-1] == torn_line, text.losses)
@@ -146,14 +144,21 @@ def _split_by_writer(file: _File, times: Int64) -> Iterator[ServiceLog]:
 def _find_writers(log: OpenLog, default: str) -> tuple[list[str], Int64]:
     """Returns the names of a file's writers, and that of each line as an index."""
     table = log.lines
-    sample = log.texts.take(np.linspace(0, len(table) - 1, SAMPLE).astype(np.int64))
+    sampled = np.linspace(0, len(table) - 1, SAMPLE).astype(np.int64)
+    sample = table.texts.take(sampled)
+    columns = set(map(letters_of, log.cells.records.names)) if log.cells else set()
     writer = np.zeros(len(table), np.int64)
     for key in map(parse_per, WRITER_KEYS):
+        if log.cells and letters_of(key.text) in columns:
+            names = Values.of_texts(log.cells.column(key.text).texts())
+            seen = names.take(sampled).without_unused()
+            if seen.present.mean() > 0.9 and len(seen.distinct) > 1:
+                return [default, *names.labels], names.codes[table.heads].astype(np.int64) + 1
         if matching(sample, key.hint).mean() > 0.9 and len(key.read(sample)[1].unique()) > 1:
-            rows, values = key.read(log.texts)
+            rows, values = key.read(table.texts)
             names = Values.of_texts(values)
             writer[rows[::-1]] = names.codes[::-1] + 1
-            return [default, *names.distinct.to_pylist()], writer[table.heads]
+            return [default, *names.labels], writer[table.heads]
     return [default], writer
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from functools import cached_property
+from functools import cached_property, partial
 
 import numpy as np
 import pyarrow as pa
@@ -45,7 +45,7 @@ class StepLines:
     strays: those without an id.
     denials: those that only say that it did not happen, as ``not charged`` does. They do not count.
     unmatched: the phrases that are in no line.
-    damaged: the lines that may be records with its cells, but cannot be read.
+    gaps: a sentence for each reason why a selector may have missed records.
     """
 
     def __init__(self, stories: Stories, step: Step, *, is_counted: bool) -> None:
@@ -54,7 +54,7 @@ class StepLines:
         self.step = step
         self.name = spell_step(step)
         self.unmatched: list[str] = []
-        self.damaged = np.zeros(0, np.int64)
+        self.gaps: list[str] = []
         journal = stories.journal
         denial = f"(?:{NEGATION}|{DONE_BEFORE})" if is_counted else NEGATION
 
@@ -85,17 +85,21 @@ class StepLines:
         if selector is None:
             return nowhere, ~nowhere
         fold = pc.utf8_lower if phrase == phrase.lower() else None
-
-        def select(records: RecordTable) -> Bool:
-            return selector.select(records, fold) & selector.fits(records)
-
-        is_selected = journal.ask_tables(select) > 0
-        is_event = journal.events >= 0
-        if is_event.any():
-            events = as_records(self.stories.trace, selector.names)
-            is_selected[is_event] = select(events)[journal.events[is_event]]
+        is_selected = nowhere.copy()
         if any(map(selector.fits, journal.tables)):
-            self.damaged = np.flatnonzero(journal.ask_tables(lambda records: records.is_damaged))
+            is_selected = journal.ask_tables(partial(selector.select, fold=fold)) > 0
+            damaged = np.flatnonzero(journal.ask_tables(lambda records: records.is_damaged))
+            self.gaps += [f"the record at {journal.place(row)} is damaged" for row in damaged[:1]]
+        elif not matching(journal.messages, _as_expression(phrase)).any():
+            lacking = (selector.list_missing(records) for records in journal.tables)
+            partly = (names for names in lacking if len(names) < len(selector.names))
+            self.gaps += [f"the table has no column {names[0]}" for names in partly]
+
+        is_event = journal.events >= 0
+        if is_event.any() and selector.fits(
+            events := as_records(self.stories.trace, selector.names)
+        ):
+            is_selected[is_event] = selector.select(events, fold)[journal.events[is_event]]
         if not is_selected.any() or parse_members(phrase):  # A quoted key may be at any depth.
             return is_selected, ~nowhere
         return is_selected, journal.ask_tables(lambda table: ~selector.lacks_columns(table)) == 0

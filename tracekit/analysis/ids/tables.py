@@ -11,7 +11,7 @@ a column that varies within an id goes first.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import islice
@@ -32,17 +32,20 @@ from tracekit.inputs.lines.times import NO_DATE
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.parse.times.columns import parse_times
 from tracekit.inputs.parse.times.looks import CLOCK, COLUMNS
-from tracekit.inputs.parse.values import Values, spell_instants
+from tracekit.inputs.parse.values import Codes, Values, spell_instants
 from tracekit.inputs.read.records import finding
 from tracekit.inputs.read.records.roles import list_times, names_own_time, unit_of
 from tracekit.inputs.read.records.table import SAMPLE, RecordTable, as_ids
 from tracekit.inputs.read.tables.as_text import as_json_lines
+from tracekit.inputs.read.tables.dialect import DELIMITERS
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.order.precedence.real_time import Direction, direction_of_steps
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC, open_parquet, read_encoded_table
 
 TEXT = pa.large_string()
+TAG_KEYS = ("pid", "process", "thread", "logger")
+"""The columns in which `labels.find_tags` can tell the processes of one writer apart."""
 
 
 @immutable
@@ -76,30 +79,30 @@ def is_plain_parquet(path: Path) -> bool:
     return own_reader(sample, head_of(sample)) is None
 
 
-def open_parquet_log(path: Path, name: str, pers: Sequence[Per], keys: Sequence[str]) -> OpenLog:
-    """Reads a Parquet file. keys: the further columns that are looked for in the lines."""
+def open_parquet_log(path: Path, name: str, pers: Sequence[Per]) -> OpenLog:
+    """Reads a Parquet file."""
     records = finding.read_arrow_records(read_encoded_table(path), (), str(path))
     lines = LineTable(name, records.table.lines, records.table.texts)
-    return _prepare(lines, LogCells(records, np.arange(len(lines)), "row"), pers, keys)
+    return _prepare(lines, LogCells(records, np.arange(len(lines)), "row"), pers)
 
 
-def open_text_log(text: Text, pers: Sequence[Per], keys: Sequence[str]) -> OpenLog:
+def open_text_log(text: Text, pers: Sequence[Per]) -> OpenLog:
     """Reads any text. Raises TracekitError TK201 if its records cannot be found."""
     lines = text.whole()
-    log = _find_table(lines, pers, keys) or OpenLog(lines, lines.texts)
+    log = _find_table(lines, pers) or OpenLog(lines, lines.texts)
     has_time_column = log.cells and log.cells.time_note
     return log.turn_around() if not has_time_column and text.is_newest_first() else log
 
 
-def _find_table(lines: LineTable, pers: Sequence[Per], keys: Sequence[str]) -> OpenLog | None:
+def _find_table(lines: LineTable, pers: Sequence[Per]) -> OpenLog | None:
     """Returns None unless some lines are CSV or JSON."""
     names = [per.text for per in pers if per.is_key]
     rows = finding.Rows(lines.numbers, lines.texts)
     header = finding.find_header(lines.texts, names)
-    if header and (header.has_any(names) or lines.file.lower().endswith((".csv", ".tsv"))):
-        records = finding.read_csv_records(rows, header, (), lines.file)
+    if header and (header.has_any(names) or _is_header_of_csv(header, lines.file)):
+        records = _read_csv(rows, header, lines.file)
         lines, kept = _join_long_cells(lines, records, header.row)
-        return _prepare(lines, LogCells(records, kept, "line"), pers, keys)
+        return _prepare(lines, LogCells(records, kept, "line"), pers)
 
     if not lines.wrapper_times:
         rows = finding.split_records(rows, _spell_as_keys(lines, pers), lines.file)
@@ -113,7 +116,26 @@ def _find_table(lines: LineTable, pers: Sequence[Per], keys: Sequence[str]) -> O
         raise _refuse("a JSON record is cut off or damaged", place)
     if len(lines) == 1 and lines.search(r'\}, *\{ *"').any():
         raise _refuse("the records are inside another JSON object", lines.file)
-    return _prepare(lines, LogCells(records, np.arange(len(lines)), rows.unit), pers, keys)
+    return _prepare(lines, LogCells(records, np.arange(len(lines)), rows.unit), pers)
+
+
+def _is_header_of_csv(header: finding.Header, file: str) -> bool:
+    """A first row with a digit may well be a step of some id."""
+    return file.lower().endswith((".csv", ".tsv")) and not re.search(r"\d", "".join(header.names))
+
+
+def _read_csv(rows: finding.Rows, header: finding.Header, at: str) -> RecordTable:
+    """Reads a table. A join may have repeated a name, which gets a number as it does in pandas."""
+    repeats = [header.names[:place].count(name) for place, name in enumerate(header.names)]
+    if any(repeats):
+        names = [
+            f"{name}.{n}" if n else name for name, n in zip(header.names, repeats, strict=True)
+        ]
+        written = rows.texts[header.row].as_py()
+        renamed = max(DELIMITERS, key=written.count).join(f'"{name}"' for name in names)
+        rows = rows._replace(texts=pc.if_else(pc.equal(rows.texts, written), renamed, rows.texts))
+        header = header._replace(names=names)
+    return finding.read_csv_records(rows, header, (), at)
 
 
 def _refuse(summary: str, at: str) -> TracekitError:
@@ -141,19 +163,17 @@ def _join_long_cells(
     return replace(lines, numbers=lines.numbers[kept], texts=joined), kept
 
 
-def _prepare(
-    lines: LineTable, cells: LogCells, pers: Sequence[Per], keys: Sequence[str]
-) -> OpenLog:
-    texts = _name_cells(lines.texts, cells, [*(per.text for per in pers if per.is_key), *keys])
-    is_mostly_prose = 2 * len(cells.records.table) < len(lines)
+def _prepare(lines: LineTable, cells: LogCells, pers: Sequence[Per]) -> OpenLog:
+    texts = _name_cells(lines.texts, cells, [*(per.text for per in pers if per.is_key), *TAG_KEYS])
+    is_mostly_prose = cells.records.is_json and not finding.are_objects(lines.texts)
     if lines.wrapper_times or is_mostly_prose:
         return OpenLog(lines, texts, cells)
     stamps = {name: _spell_times(cells, name) for name in list_times(cells.records)}
-    stamps = {name: own for name, own in stamps.items() if own.null_count < len(own)}
-    if not stamps:
+    usual = {name: own for name, own in stamps.items() if 2 * own.null_count < len(own)}
+    if not usual:
         return OpenLog(lines, texts, cells)
 
-    name, note = _choose_time(stamps, partial(pers[0].read, texts))
+    name, note = _choose_time(usual, partial(pers[0].read, texts))
     cells = replace(cells, time_note=note)
     times = _complete_times(stamps, name, lines.texts)
     lines = replace(lines, wrapper_times=partial(_look_up, lines.numbers, times))
@@ -194,10 +214,10 @@ def _spell_times(cells: LogCells, name: str) -> pa.Array:
 
 
 def _choose_time(
-    stamps: dict[str, pa.Array], read_ids: partial[tuple[Int64, pa.Array]]
+    stamps: dict[str, pa.Array], read_ids: Callable[[], tuple[Int64, pa.Array]]
 ) -> tuple[str | None, str]:
     """Returns the column with the time of each step, if there is one, and a clause that says so."""
-    names = [name for name, own in stamps.items() if 2 * own.null_count < len(own)] or list(stamps)
+    names = list(stamps)
     if len(names) > 1 or not names_own_time(names[0]):
         rows, written = read_ids()
         ids = Values.of_texts(written).codes
@@ -209,7 +229,7 @@ def _choose_time(
     return names[0], f"a step's time is `{names[0]}`"
 
 
-def _varies(cells: pa.Array, ids: np.ndarray) -> bool:
+def _varies(cells: pa.Array, ids: Codes) -> bool:
     values = Values.of_texts(cells)
     own = ids[values.present]
     return len(unique(combine_codes(own, values.codes[values.present]))) > len(unique(own))

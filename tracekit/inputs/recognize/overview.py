@@ -34,7 +34,6 @@ from tracekit.inputs.read.records.roles import (
 )
 from tracekit.inputs.read.records.selectors import parse_selector, spell_condition
 from tracekit.inputs.read.records.table import RecordTable, as_ids
-from tracekit.trace.parquet import MAGIC
 
 MAX_BYTES = 32 << 20
 MAX_FILES = 64
@@ -174,10 +173,12 @@ def open_tables(paths: Sequence[Path]) -> list[TableFile]:
     for path in some:
         with suppress(TracekitError, OSError):
             file = as_file(path)
+            table = open_table(file, max_bytes=MAX_BYTES // len(some))
             head = head_of(file)
-            if head.startswith(MAGIC) or not (is_wrapped(head) or is_otlp(head)):
-                tables.append(open_table(file, max_bytes=MAX_BYTES // len(some)))
-    return list(filter(None, tables))
+            # The keys of such JSON are those of the wrapper.
+            if table and not (table.records.is_json and (is_wrapped(head) or is_otlp(head))):
+                tables.append(table)
+    return tables
 
 
 def survey_tables(paths: Sequence[Path]) -> Overview | None:

@@ -130,6 +130,23 @@ class TestInEachContainer:
         code, output = check(container(rows, "run"), RAFT, LEADER)
         assert code == ERROR and "event=leads" in output
 
+    def test_a_column_that_only_another_file_has_is_empty(self, container):
+        first = leaders(("a", 1, "leader", {}), ("a", 2, "leader", {"error": "late"}))
+        files = [container(first, "a"), container(leaders(("b", 1, "leader", {})), "b")]
+        assert check(files, RAFT, "event=leader error= => leader")[0] == VIOLATED
+
+    def test_an_empty_vote_does_not_repeat_the_last_one(self, container):
+        votes = ((1, "b"), (2, None), (2, "c"))
+        rows = leaders(*(("a", term, "state", {"voted": vote}) for term, vote in votes))
+        line = "event=state => raft.state vote={voted}"
+        options = "--check raft.one-vote-per-term"
+        assert check(container(rows, "run"), RAFT, line, options=options)[0] == HOLDS
+
+    def test_an_unread_column_of_slots_accuses_nobody(self, container):
+        rows = [{"node": f"n{at}", "event": "chose", "slot": at, "v": f"v{at}"} for at in (1, 2)]
+        line = "event=chose => learn process={node} value={v}"
+        assert check(container(rows, "run"), line)[0] == UNKNOWN
+
     def test_a_misspelled_column_is_not_empty(self, container):
         table = container(calls(("a", "put", 1), ("b", "get", 1)), "run")
         assert check(table, *STORE[:2], "op=get valeu= => read value=nil")[0] == ERROR
@@ -145,6 +162,7 @@ def test_no_damage_to_a_selected_row_lets_the_run_pass(container):
     for ending in endings:
         file.write_text("".join([*above, ending]))
         assert check(file.name, RAFT, LEADER)[0] == UNKNOWN, ending
+        assert check(file.name, RAFT, LEADER, "* => event?")[0] == UNKNOWN, ending
 
 
 @pytest.mark.slow
@@ -186,3 +204,8 @@ def test_parquet_is_not_rewritten_as_text(monkeypatch):
 def test_the_word_verb_lists_the_verbs_by_subject():
     code, output = analyze({"run.csv": "node,event / a,leader"}, "event=leader => VERB")
     assert code == ERROR and "replace VERB" in output and "raft: leader" in output
+
+
+def test_a_last_row_of_another_kind_needs_no_line_feed():
+    Path("run.csv").write_text("node,term,event,won\na,1,count,true\nb,1,ping,")
+    assert check("run.csv", RAFT, "event=count won=true => leader")[0] == HOLDS

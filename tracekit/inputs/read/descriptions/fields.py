@@ -51,6 +51,7 @@ class Batch:
     clause: Clause
     rows: Int64
     fields: Mapping[str, Values]
+    is_by_cells: bool = False
 
 
 class Headers:
@@ -162,7 +163,8 @@ class Fields:
         for some in matches:
             for clause in some.line.clauses:
                 if clause.is_event and len(some.rows):
-                    yield Batch(some.line, clause, some.rows, self._of_clause(some, clause))
+                    fields = self._of_clause(some, clause)
+                    yield Batch(some.line, clause, some.rows, fields, some.is_by_cells)
 
     def with_other_keys(self, batch: Batch) -> Batch:
         """Adds the other keys of a named event's records, since a monitor may read any of them."""
@@ -241,7 +243,7 @@ class Fields:
         fields = inherited | dict(some.values)
         settings = self.description.settings_of(some.line, clause)
         names = _references(settings)
-        look_up = self.columns.cells_at if some.selector else self.columns.at
+        look_up = self.columns.cells_at if some.is_by_cells else self.columns.at
         known = look_up(some.rows, sorted(names - {COUNTER, *fields, *self.description.of_headers}))
         self._require_columns(some, clause, known)
         fill_in = partial(_fill_in_field, some, set(known))
@@ -319,9 +321,9 @@ def _fill_in_field(
     cells = {name: known[name] for name in REFERENCE.findall(setting) if name in columns}
     is_id = field in ID_FIELDS and bool(columns)
     is_compound = field in ("command", "value") and len(cells) > 1
-    if is_id or (some.selector and (is_compound or field == "command")):
+    if is_id or (some.is_by_cells and (is_compound or field == "command")):
         cells = {name: as_ids(values) for name, values in cells.items()}
-    if some.selector and is_compound:  # In `{op} {key} {value}`, a delete has no value.
+    if some.is_by_cells and is_compound:  # In `{op} {key} {value}`, a delete has no value.
         is_given = np.logical_or.reduce([values.present for values in cells.values()])
         nulls = Values.constant(NULL, size).only(is_given)
         cells = {name: values.or_else(nulls) for name, values in cells.items()}

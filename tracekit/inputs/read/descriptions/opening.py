@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -20,12 +21,11 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.language.description import Description
-from tracekit.inputs.read.language.line import COUNTER, EVERY_LINE
+from tracekit.inputs.read.language.line import COUNTER
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.rows.table import without_extensions
 from tracekit.inputs.read.records.finding import (
     Rows,
-    are_objects,
     find_header,
     read_arrow_records,
     read_csv_records,
@@ -65,11 +65,12 @@ def open_lines(
 
     log = DescribedLog(path.name, rows.numbers, rows.texts, writers, scope)
     names = [*_list_columns(mapping), *COLUMNS]
-    header = find_header(rows.texts, names)
+    header = find_header(rows.texts, set(_list_columns(mapping)) - _list_marked(mapping))
     if header and header.has_any(names):
         scope.keep.append(int(rows.numbers[header.row]))
         log = replace(log, records=read_csv_records(rows, header, names, path.name))
-    elif _selects_objects(mapping, data, rows.texts):
+    elif _list_selected(mapping) and re.search(rb'" ?:', data):
+        # Templates for text need only the objects that they match, so they are spared this.
         log = replace(log, records=read_json_records(rows.texts, names))
     return replace(log, header=header), ledger
 
@@ -89,8 +90,7 @@ def _split_documents(
 ) -> Rows:
     """Gives each record a row, unless the templates describe the lines of JSON as they are."""
     keys = [key for key in first_names(_list_selected(mapping)) if f'"{key}"'.encode() in data]
-    marked = {COUNTER, *(name for line in mapping.lines for name in line.placeholders)}
-    names = set(Description(mapping.lines).references).difference(marked).union(keys)
+    names = set(Description(mapping.lines).references).difference(_list_marked(mapping)).union(keys)
     if not names or any(line.height > 1 for line in mapping.lines):
         return lines
     rows = split_records(lines, names, at)
@@ -99,19 +99,15 @@ def _split_documents(
     return rows if scope.is_whole else lines
 
 
-def _selects_objects(mapping: MappingFile, data: bytes, texts: pa.Array) -> bool:
-    """Whether to parse all JSON in a log. Text templates need only the lines that they match."""
-    if _list_selected(mapping):
-        return b'":' in data or b'" :' in data
-    is_for_all = all(line.template == EVERY_LINE for line in mapping.lines)
-    return is_for_all and are_objects(texts)
-
-
 def _list_columns(mapping: MappingFile) -> list[str]:
     members = filter(None, (parse_members(line.template) for line in mapping.lines))
     keys = [name for selector in members for name in selector.names]
     references = Description(mapping.lines).references
     return list(dict.fromkeys([*references, *_list_selected(mapping), *keys]))
+
+
+def _list_marked(mapping: MappingFile) -> set[str]:
+    return {COUNTER, *(name for line in mapping.lines for name in line.placeholders)}
 
 
 def _list_selected(mapping: MappingFile) -> list[str]:

@@ -72,7 +72,7 @@ def _find_candidates(
     if expression and avoid_values(expression, _first_lines(log, description, matches)):
         yield _extract(log, rows, expression), None
     names = list(COLUMNS)
-    if log.records and any(some.selector and some.selector.names for some in matches):
+    if log.records and any(some.is_by_cells for some in matches):
         own = filter(names_own_time, list_times(log.records))
         names += [name for name in own if name not in description.references]
     for name, sample in columns.at(rows[:SAMPLE], names).items():

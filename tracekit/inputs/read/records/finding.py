@@ -7,7 +7,7 @@ title, and the records from an object that merely holds them.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -28,7 +28,7 @@ from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.mappings.rows.csv_table import read_csv
 from tracekit.inputs.read.records.table import RecordTable
 from tracekit.inputs.read.tables.arrow_table import ArrowTable
-from tracekit.inputs.read.tables.csv_rows import cells_of
+from tracekit.inputs.read.tables.csv_rows import cells_of, has_final_delimiter
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON, DELIMITERS, MAX_TITLE_LINES
 from tracekit.inputs.read.tables.json_table import JsonTable
 from tracekit.inputs.read.tables.table import Needs
@@ -142,26 +142,36 @@ def find_header(
 
     is_expected: whether the file is known to be CSV, so that any words will do as names.
     """
+    wanted = set(map(letters_of, first_names(names))) - {""}
+    plain = None
+    for header, is_like_next in _list_possible_headers(texts):
+        known = len(wanted.intersection(map(letters_of, header.names)))
+        has_words = is_like_next and not any(re.match(r"[-\d]", name) for name in header.names)
+        if known > 1 or (known and has_words):
+            return header
+        if has_words and (is_expected or all(map(_PLAIN_NAME.fullmatch, header.names))):
+            plain = plain or header
+    return plain
+
+
+def _list_possible_headers(texts: pa.Array) -> Iterator[tuple[Header, bool]]:
+    """Yields the first rows that are as wide as a later one, and whether that follows closely."""
     lines = [text[:MAX_HEADER] for text in texts[: MAX_TITLE_LINES + 1].to_pylist()]
-    candidates = []
     for row, line in enumerate(lines):
-        if _NOT_IN_HEADER.search(line):
-            continue
         delimiter = max(DELIMITERS, key=line.count)
         cells = [cell.strip() for cell in cells_of(line, delimiter)]
-        widths = [len(cells_of(below, delimiter)) for below in lines[row + 1 : row + 4]]
-        is_as_wide = len(cells) in widths or not widths
-        if sum(map(bool, cells)) < 2:
+        if sum(map(bool, cells)) < 2 or _NOT_IN_HEADER.search(line):
             continue
-        header = Header(row, cells)
-        known = sum(Header(row, [cell]).has_any(names) for cell in cells)
-        is_plain = all(map(_PLAIN_NAME.fullmatch, cells))
-        has_words = not any(re.match(r"[-\d]", cell) for cell in cells)
-        if known > 1 or (known and is_as_wide and has_words):
-            return header
-        if is_as_wide and (is_plain or (is_expected and has_words)):
-            candidates.append(header)
-    return candidates[0] if candidates else None
+        below = lines[row + 1 :]
+        widths = [len(cells_of(text, delimiter)) for text in below]
+        if (
+            not below
+            or len(cells) in widths[:3]
+            or has_final_delimiter(below, delimiter, len(cells))
+        ):
+            yield Header(row, cells), True
+        elif len(cells) in widths or '"' in below[0]:  # A cell may have line breaks.
+            yield Header(row, cells), False
 
 
 def read_csv_records(lines: Rows, header: Header, names: Collection[str], at: str) -> RecordTable:

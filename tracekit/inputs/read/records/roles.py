@@ -34,7 +34,8 @@ def list_times(records: RecordTable) -> list[str]:
     """
     names = []
     for name, cells in records.examples.items():
-        is_named = re.fullmatch(NAME, "_".join(split_words(name))) or names_own_time(name)
+        spelled = "_".join(split_words(name))
+        is_named = re.fullmatch(f"{NAME}|created", spelled) or names_own_time(name)
         if _most_match(_DATE, cells) or (is_named and _most_match(_NUMBER, cells)):
             names.append(name)
 

@@ -39,15 +39,19 @@ class Selector:
         return [name for name, _ in self.conditions]
 
     def fits(self, records: RecordTable) -> bool:
-        """Whether it is about the columns of some records.
-
-        JSON need not have a key that no record fills. So a column may be missing, unless it looks
-        like a slip for another.
-        """
-        missing = [name for name in self.names if not records.has(name)]
-        others = set(records.names).difference(self.names)
+        """Whether some records have its columns."""
+        missing = self.list_missing(records)
+        if len(missing) in (0, len(self.names)):
+            return not missing
+        # An object need not have a key that no record fills. But a slip must not pass for one.
+        others = {*records.names, *records.examples}.difference(self.names)
         has_slip = any(is_near_miss(name, other) for name in missing for other in others)
-        return not missing or (len(missing) < len(self.names) and not has_slip)
+        are_keys = records.is_json or all(records.has(name.partition(".")[0]) for name in missing)
+        return are_keys and not has_slip
+
+    def list_missing(self, records: RecordTable) -> list[str]:
+        """Returns those of its columns that no record has."""
+        return [name for name in self.names if not records.has(name)]
 
     def select(self, records: RecordTable, fold: Fold | None = None) -> Bool:
         """Returns which rows meet all conditions."""
@@ -105,8 +109,9 @@ def spell_condition(name: str, value: str) -> str:
 
 
 def without_spelling(texts: pa.Array) -> pa.Array:
-    """Folds letter case, blanks, and the marks between words."""
-    return pc.replace_substring_regex(pc.utf8_lower(texts), r"[\s\pZ\p{Cf}]|(\pL)[_.-]+", r"\1")
+    """Folds letter case, wide forms, blanks, and the marks between words."""
+    plain = pc.utf8_lower(pc.utf8_normalize(texts, "NFKC"))
+    return pc.replace_substring_regex(plain, r"[\s\pZ\p{Cf}]|(\pL)[_.-]+", r"\1")
 
 
 def hide_names(texts: pa.Array, part: str = "") -> pa.Array:

@@ -51,14 +51,15 @@ class EmptyCells:
         If all its rows lack one, the column is more likely the wrong one, which is an error later.
         """
         records = self.log.records
-        if records is None or not len(batch.rows):
+        if records is None or not batch.is_by_cells:
             return batch
         fields = dict(batch.fields)
         for field, is_needed in _list_needs(batch):
             column = self._find_column(batch, field)
-            if column and (
-                fields[field].present.any() or _selects(batch, column) or field == "old"
-            ):
+            if column is None:
+                continue
+            # Every cas may expect nil, as it does to take a lock.
+            if fields[field].present.any() or _selects(batch, column) or field == "old":
                 is_nil = is_needed & ~fields[field].present & records.is_record[batch.rows]
                 fields[field] = _with_nil(fields[field], is_nil)
                 _note_presumed(self._arguments, records, batch, column, batch.rows[is_nil])

@@ -8,8 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import numpy as np
+import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import combine_codes
 from tracekit.base.statements import Assumed
 from tracekit.english.absence import NIL_WORDS
@@ -83,6 +85,11 @@ def _find_sign_of_several(events: Events) -> str:
 def _find_unread_slots(events: Events, log: DescribedLog) -> str:
     """Quotes two slots that the run's lines name, or returns an empty string."""
     lines = log.texts[int(events.rows[0]) : int(events.rows[-1]) + 1]
+    if log.records is not None and log.records.is_csv:  # Only its header has the names.
+        named = [
+            exact_json.dumps(row).replace(':"', ":") for row in log.records.sample(events.rows)
+        ]
+        lines = pa.concat_arrays([lines, pa.array(named, lines.type)])
     mentions = pc.extract_regex(lines, NUMBERED_SLOT).drop_null()
     numbers = mentions.field("number").unique()
     if len(numbers) < 2:

@@ -13,7 +13,6 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
-from tracekit.inputs.parse.lines import joined_lines
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.regex.prefilter import search_with_words
 from tracekit.inputs.read.accounts.damage import GLUE, hold_any
@@ -79,13 +78,12 @@ class UnmatchedLines:
         if all(some.line.has(IGNORE) for some in self.matches):
             nothing = np.zeros(0, np.int64)
             return Leftovers([], nothing, [], nothing, {})
-        data = data or joined_lines(self.log.texts)
         is_drafted = self.matcher.is_drafted
         is_left = self.matcher.is_free.copy()
         near_misses = [] if is_drafted else self._find_near_misses()
         for some in near_misses:
             is_left[some.covered] = False
-        is_ascii = data.isascii()
+        is_ascii = self.log.has_lines and data.isascii()
         is_misfit, mistyped = self._find_misfits(is_left, is_ascii=is_ascii)
         is_left &= ~is_misfit
         for some in near_misses:  # A second reading would take only the first record of these.
@@ -95,7 +93,7 @@ class UnmatchedLines:
         if may_be_undecoded(data):
             undecoded = self._find_undecoded(is_left)
             is_left[undecoded] = False
-        if not is_drafted:
+        if self.log.has_lines and not is_drafted:
             damaged = self._find_damaged(is_left, ends_with_feed=data.endswith((b"\n", b"\r")))
             is_misfit[damaged] = True
         return Leftovers(near_misses, np.flatnonzero(is_misfit), mistyped, undecoded, self.breaks)

@@ -9,6 +9,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, concat, unique
+from tracekit.base.spelling import letters_of
 from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
 from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
@@ -31,44 +32,53 @@ def add_unselected(
         if some.selector and not some.line.has(IGNORE)
     ]
     records = log.records
-    if records is None or not selectors or not is_free.any():
+    if records is None or not selectors:
         return leftovers
 
     is_left = is_free.copy()
     is_left[np.concatenate([leftovers.near_rows, leftovers.misfits, leftovers.undecoded])] = False
     near_misses = list(leftovers.near_misses)
-    for line, selector in selectors:
+    for line, selector in selectors if is_left.any() else ():
         rows = np.flatnonzero(is_left & selector.select(records, without_spelling))
         if len(rows) and not line.has(NEW_RUN):
             near_misses.append(select_rows(line, selector, rows))
             is_left[rows] = False
 
-    is_damaged = records.is_damaged.copy()
+    is_damaged = is_left & records.is_damaged
     if records.is_csv:
-        is_damaged |= _find_torn(log, records, [selector for _, selector in selectors], data)
+        own = [selector for _, selector in selectors]
+        is_damaged |= _have_cells(log, is_left & ~records.is_record, own)
+        if not data.endswith((b"\n", b"\r")):
+            is_damaged[-1] |= _may_be_cut_off(records, own)
     undecoded = leftovers.undecoded
-    if may_be_undecoded(data):
+    if is_left.any() and may_be_undecoded(data):
         is_undecoded = is_left & ~is_damaged & matching(log.texts, UNDECODED)
         undecoded = unique(concat(undecoded, np.flatnonzero(is_undecoded)))
-    broken = np.flatnonzero(is_left & is_damaged)
+    broken = np.flatnonzero(is_damaged)
     return replace(leftovers, near_misses=near_misses, undecoded=undecoded, broken=broken)
 
 
-def _find_torn(
-    log: DescribedLog, records: RecordTable, selectors: Sequence[Selector], data: bytes
-) -> Bool:
-    """Returns the remains of rows that look like a remark, or like a whole row of another kind."""
-    conditions = [condition for selector in selectors for condition in selector.conditions]
-    cells = [rf'(?:^|[,;|\t"]){re.escape(value)}(?:$|[,;|\t"])' for _, value in conditions if value]
-    is_torn = ~records.is_record
-    is_torn[is_torn] = hold_any(cells, log.texts.filter(is_torn))
-    if not data.endswith((b"\n", b"\r")):
-        last = len(log) - 1
-        for name, value in conditions:
-            cells_of_name = records.cells(name)
-            cell = cells_of_name.take(np.array([last])).texts()[0].as_py() or ""
-            is_last_column = np.array_equal(
-                cells_of_name.codes, records.cells(records.names[-1]).codes
-            )
-            is_torn[last] |= is_last_column and cell != value and value.startswith(cell)
-    return is_torn
+def _have_cells(log: DescribedLog, among: Bool, selectors: Sequence[Selector]) -> Bool:
+    """Returns which lines are the remains of a selected row, although they look like a remark."""
+    values = [value for selector in selectors for _, value in selector.conditions if value]
+    cells = [rf'(?:^|[,;|\t"]){re.escape(value)}(?:$|[,;|\t"])' for value in values]
+    has_cell = among.copy()
+    has_cell[among] = hold_any(cells, log.texts.filter(among))
+    return has_cell
+
+
+def _may_be_cut_off(records: RecordTable, selectors: Sequence[Selector]) -> bool:
+    """Whether the last row would be selected if its last cell went on."""
+    if any(selector.names and selector.select(records)[-1] for selector in selectors):
+        return False
+    last = records.names[-1]
+    cell = records.cells(last).take(np.array([-1])).texts()[0].as_py() or ""
+    for selector in selectors:
+        others = tuple(
+            (name, value)
+            for name, value in selector.conditions
+            if letters_of(name) != letters_of(last) or not value.startswith(cell)
+        )
+        if others != selector.conditions and Selector(others).select(records)[-1]:
+            return True
+    return False

@@ -36,6 +36,7 @@ from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.inputs.read.records.selectors import Selector
 from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.trace.columns import matching, numbers_of
+from tracekit.trace.provenance.accounts import BY_CELLS
 
 _WRAPPING = np.isin(np.arange(256), list(b"\"' \t"))
 _SEPARATOR = r"^[\s\pZ\pP\pS]*$"
@@ -71,6 +72,11 @@ class Matches:
     shared: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
     selector: Selector | None = None
     basis: str = ""
+
+    @property
+    def is_by_cells(self) -> bool:
+        """Whether a null in its rows is an empty cell, as opposed to the text ``null``."""
+        return self.selector is not None and self.basis == BY_CELLS
 
     @property
     def covered(self) -> Int64:

@@ -17,12 +17,15 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+from functools import cached_property
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, concat, unique
+from tracekit.inputs.parse.lines import count_of
+from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.descriptions.log import DescribedLog
@@ -40,6 +43,7 @@ from tracekit.inputs.read.records.selectors import (
     parse_members,
     parse_selector,
 )
+from tracekit.inputs.read.records.table import SAMPLE
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.accounts import BY_CELLS, BY_SPELLING
 
@@ -67,11 +71,11 @@ class RecordMatcher(Matcher):
     def search(self, line: Line, expression: Expression, among: Bool) -> tuple[Int64, pa.Array]:
         """Finds an expression only in the text that its template can mean."""
         rows, texts = super().search(line, expression, among)
-        if line.template not in self._whole_values:
+        visible = self.as_seen_by(line, texts)
+        if visible is texts:
             return rows, texts
-        texts = self.as_seen_by(line, texts)
-        is_found = expression.found_in(texts)
-        return rows[is_found], texts.filter(is_found)
+        is_found = expression.found_in(visible)
+        return rows[is_found], visible.filter(is_found)
 
     def as_seen_by(self, line: Line, texts: pa.Array) -> pa.Array:
         """Hides the names that look like a template which stands for a value."""
@@ -84,9 +88,6 @@ class RecordMatcher(Matcher):
         records = self.log.records
         if records is None:
             return None
-        if line.template == EVERY_LINE:
-            is_only_table = (records.is_record | records.is_layout).all()
-            return Selector(()) if is_only_table else None
         selector = parse_selector(line.template)
         if records.is_csv and (members := parse_members(line.template)):
             # As in JSON, the key may be at any depth.
@@ -95,28 +96,39 @@ class RecordMatcher(Matcher):
             selector = Selector(
                 tuple((paths.get(name, name), value) for name, value in members.conditions)
             )
-        return selector if selector and selector.fits(records) else None
+        return selector if selector and (selector.fits(records) or self._is_settled(line)) else None
 
     def _match(self, line: Line, expressions: Expressions, among: Bool) -> Matches:
         if selector := self._selectors.get(line.template):
             matches = self._select(line, selector, expressions)
+        elif line.template == EVERY_LINE and (self._selectors or not self.log.has_lines):
+            matches = self._select_rest(line)
         else:
-            basis = self._choose_basis_of_word(line)
+            basis = self._choose_basis_of_text(line)
             matches = replace(super()._match(line, expressions, among), basis=basis)
         self._remember_basis(matches)
         return matches
 
-    def _choose_basis_of_word(self, line: Line) -> str:
+    def _choose_basis_of_text(self, line: Line) -> str:
         word = line.template
-        if not _BARE_WORD.fullmatch(word):
+        if self.log.records is not None and parse_selector(word):
+            return BY_SPELLING
+        if not _BARE_WORD.fullmatch(word) or not self._has_keys:
             return ""
-        if (
-            self._is_settled(line)
-            or matching(self.log.texts, as_whole_value(re.escape(word))).any()
+        texts = self.log.texts
+        value = as_whole_value(re.escape(word))
+        if self._is_settled(line) or any(
+            matching(some, value).any() for some in (texts[:SAMPLE], texts)
         ):
             self._whole_values.add(word)
             return BY_CELLS
-        return BY_SPELLING if matching(self.log.texts, as_name(word)).any() else ""
+        return BY_SPELLING if matching(texts, as_name(word)).any() else ""
+
+    @cached_property
+    def _has_keys(self) -> bool:
+        """Whether any line may have JSON. That is far cheaper to rule out than to search."""
+        text, _ = bytes_of(self.log.texts)
+        return count_of(b'"', text.data) > 0
 
     def _is_settled(self, line: Line) -> bool:
         """Whether a template has matched cells in another log, or in an earlier chunk."""
@@ -131,6 +143,16 @@ class RecordMatcher(Matcher):
             if bases.get(template, matches.basis) != matches.basis:
                 scope.doubts.append(f"`{template}` matches a cell only in later records")
             bases[template] = matches.basis
+
+    def _select_rest(self, line: Line) -> Matches:
+        """Returns what ``*`` matches, without looking at any text."""
+        records = self.log.records
+        assert records is not None, "selectors fit them, or there is no text"
+        is_taken = records.is_record | (line.has(IGNORE) & ~records.is_damaged)
+        rows = np.flatnonzero(self.is_free & is_taken)
+        self.is_free[rows] = False
+        matches = select_rows(line, Selector(()), rows)
+        return matches if self._selectors else replace(matches, basis="")
 
     def _select(self, line: Line, selector: Selector, expressions: Expressions) -> Matches:
         """Returns the records with the selector's cells, and the other lines that have its text."""
@@ -186,7 +208,7 @@ class RecordMatcher(Matcher):
     def _find_shared_cells(self, line: Line, selector: Selector, rows: Int64) -> Int64:
         """Returns the selected rows in which a later template matches another cell."""
         rivals = self._list_rivals(line)
-        if not rivals or line.has(IGNORE) or not selector.conditions:
+        if not rivals or line.has(IGNORE):
             return rows[:0]
         texts = self.log.texts_at(rows)
         for _, value in selector.conditions:
