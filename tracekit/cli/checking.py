@@ -27,6 +27,7 @@ from tracekit.cli.text import (
     status,
 )
 from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.recognize.choice import as_options
 from tracekit.inputs.whole.runs import Inputs, unjoined_logs
 from tracekit.report.ci.log import FEW_RUNS
@@ -288,7 +289,7 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
         if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):
             logs += own
         if checked_nothing or _is_misread(run.result):
-            misread += own
+            misread += map(as_file, own)
 
     if misread and (overview := survey_tables(misread)):
         warn(f"\n{overview}")

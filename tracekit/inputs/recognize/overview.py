@@ -19,7 +19,6 @@ import pyarrow as pa
 from tracekit.base import shell
 from tracekit.base.words import clean, count, shorten
 from tracekit.errors import TracekitError
-from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_otlp, is_wrapped
 from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
@@ -109,7 +108,8 @@ class Overview:
         space = MAX_LINES - len(footer) - 1
         shown = kinds if len(kinds) <= space else kinds[: space - 1]
         filled = "also filled" if self.kind else "filled"
-        lines = [as_line(self.kind or "", "rows", f"{filled}, with an example")]
+        scope = "" if self.is_whole else f" (of the first {self.counts.total():,} rows)"
+        lines = [as_line(self.kind or "", "rows", f"{filled}, with an example{scope}")]
         for kind in shown:
             first, *more = _wrap(self._list_examples(kind, shared), "  ", room, space // len(shown))
             name = kind or ("(empty)" if self.kind else "all")
@@ -170,9 +170,8 @@ def open_tables(paths: Sequence[Path]) -> list[TableFile]:
     """Reads the tables among the first of some files, or the start of each if they are large."""
     tables = []
     some = paths[:MAX_FILES]
-    for path in some:
+    for file in some:
         with suppress(TracekitError, OSError):
-            file = as_file(path)
             table = open_table(file, max_bytes=MAX_BYTES // len(some))
             head = head_of(file)
             # The keys of such JSON are those of the wrapper.

@@ -29,7 +29,6 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs
 from tracekit.inputs.whole.one_file import read_file
 from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
-from tracekit.inputs.whole.table_file import is_only_for_ids, without_events
 from tracekit.trace.building.assemble import validate_columns
 from tracekit.trace.building.steps import micro_operation
 from tracekit.trace.damage.repetitions import without_repetitions
@@ -103,6 +102,8 @@ def _warn(note: str) -> None:
 
 def _read_frame(source: Any, settings: Settings) -> Trace:
     """Reads a table. For ``per``, its rows stay with the run as its file."""
+    from tracekit.inputs.whole.table_file import is_only_for_ids, without_events
+
     columns, metadata = _split_columns(source)
     is_declared = any(os.fsdecode(key).startswith("tracekit.") for key in metadata or ())
     files = (_as_parquet(columns),) if settings.per and not is_declared else ()

@@ -20,6 +20,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing, find_files
+from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.recognize.binaries import is_data_file
@@ -321,7 +322,7 @@ def _describe_lines(choices: Sequence[Choice], files: Iterable[Path]) -> bool:
     except TracekitError as error:
         from tracekit.inputs.recognize.suggestions import suggest_columns
 
-        raise suggest_columns(error, files) from None
+        raise suggest_columns(error, map(as_file, files)) from None
 
 
 def _read_with_function(
@@ -495,4 +496,5 @@ def _suggest_lines(errors: Mapping[str, TracekitError], files: Files) -> None:
     if unknown:
         from tracekit.inputs.recognize.suggestions import suggest_lines
 
-        suggest_lines(unknown, files.paths, undrafted=unknown.keys() - files.named)
+        own = {path: as_file(file) for path, file in files.paths.items() if path in unknown}
+        suggest_lines(unknown, own, undrafted=unknown.keys() - files.named)

@@ -135,6 +135,12 @@ class TestInEachContainer:
         files = [container(first, "a"), container(leaders(("b", 1, "leader", {})), "b")]
         assert check(files, RAFT, "event=leader error= => leader")[0] == VIOLATED
 
+    def test_a_field_may_come_from_a_column_that_one_file_lacks(self, container):
+        write, read = calls(("a", "put", 1), ("b", "get", 2))
+        first = container([write | {"time_s": 0}, write | {"time_s": 1, "error": "timeout"}], "a")
+        second = container([read | {"time_s": 2}], "b")
+        assert check([first, second], *STORE, "* => err={error}")[0] == VIOLATED
+
     def test_an_empty_vote_does_not_repeat_the_last_one(self, container):
         votes = ((1, "b"), (2, None), (2, "c"))
         rows = leaders(*(("a", term, "state", {"voted": vote}) for term, vote in votes))

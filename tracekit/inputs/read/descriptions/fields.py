@@ -116,7 +116,10 @@ class Headers:
 
 
 class Fields:
-    """The fields of all matches in one log."""
+    """The fields of all matches in one log.
+
+    by_cells: the lines that have matched cells in other logs, which therefore have their columns.
+    """
 
     def __init__(
         self,
@@ -124,11 +127,18 @@ class Fields:
         description: Description,
         matches: Sequence[Matches],
         columns: Columns,
+        by_cells: Collection[str] = (),
     ) -> None:
         self.log = log
         self.description = description
         self.matches = [some for some in matches if len(some.rows)]
         self.columns = columns
+        self._columns_elsewhere = {
+            name
+            for line, clause in description.events
+            if str(line) in by_cells
+            for name in _references(description.settings_of(line, clause))
+        }
         self._doubtful: list[tuple[str, Int64, Bool, str]] = []
         self.inherited: dict[str, Headers] = {}
         self.inherited = self._read_headers()
@@ -301,6 +311,8 @@ class Fields:
         """Some lines may lack a column. If the whole log does, its name is wrong."""
         for name, values in columns.items():
             if name == "process" or values.present.any() or not self.log.scope.is_last:
+                continue
+            if some.selector and name in (*self._columns_elsewhere, *some.selector.names):
                 continue
             if self.columns.exists(name) or not (clause.is_event or name in clause.references):
                 continue

@@ -110,7 +110,7 @@ def _read(
     if longer:
         matches = [tails.lengthen(some, longer) for some in matches]
 
-    fields = Fields(log, description, matches, columns)
+    fields = Fields(log, description, matches, columns, mapping.layout.by_cells)
     batches = list(fields.batches(matches))
     line_times = find_line_times(columns, description, matches, batches, mapping.zone)
     translator = Translator(log, description, line_times, mapping.zone)

@@ -15,6 +15,7 @@ from functools import partial
 
 import numpy as np
 
+from tracekit.base import shell
 from tracekit.base.arrays import Bool, Int64, combine_codes
 from tracekit.base.spelling import letters_of
 from tracekit.base.statements import Assumed
@@ -34,6 +35,9 @@ from tracekit.inputs.read.records.table import NULL, RecordTable
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 
+Presumed = dict[tuple[str, str], Bool]
+"""The rows in which nil is presumed, by their column and the advice for stating it."""
+
 
 class EmptyCells:
     """The empty cells of one log that stand for nil."""
@@ -41,9 +45,8 @@ class EmptyCells:
     def __init__(self, log: DescribedLog, description: Description) -> None:
         self.log = log
         self.description = description
-        # By column, the rows in which nil is presumed.
-        self._results: dict[str, Bool] = {}
-        self._arguments: dict[str, Bool] = {}
+        self._results: Presumed = {}
+        self._arguments: Presumed = {}
 
     def fill_arguments(self, batch: Batch) -> Batch:
         """Gives nil to the values that a verb cannot do without, such as that of a write.
@@ -94,22 +97,16 @@ class EmptyCells:
         """Yields a guess for each column in which some events of a run are presumed to have nil."""
         without_results = partial(self._build_without_results, build, events)
         for presumed, reread in ((self._results, without_results), (self._arguments, None)):
-            for column, is_presumed in presumed.items():
-                for row in events.rows[is_presumed[events.rows]][:1]:
-                    advice = (
-                        "if it means nil, put a template for such rows first, "
-                        f"and add {spell_condition(column, '')} to its COLUMN=VALUE words"
-                    )
-                    evidence = f"{self.log.place(row)} has nothing there"
-                    other = Alternative(
-                        "its value was not recorded",
-                        evidence,
-                        advice,
-                        reread,
-                        reverses=(VIOLATION,),
-                    )
-                    chosen = f"an empty `{column}` is nil"
-                    yield Guess(Assumed.READER, chosen, "assumed", advice, [other])
+            for (column, advice), is_presumed in presumed.items():
+                rows = events.rows[is_presumed[events.rows]]
+                if not len(rows):
+                    continue
+                evidence = f"{self.log.place(rows[0])} does not say so"
+                reading = "its value was not recorded"
+                other = Alternative(reading, evidence, advice, reread, reverses=(VIOLATION,))
+                yield Guess(
+                    Assumed.READER, f"an empty `{column}` is nil", "assumed", advice, [other]
+                )
 
     def _find_column(self, batch: Batch, field: str) -> str | None:
         """Returns the column that a field is set to, if it is set to nothing more."""
@@ -171,11 +168,16 @@ def _selects(batch: Batch, column: str) -> bool:
 
 
 def _note_presumed(
-    presumed: dict[str, Bool], records: RecordTable, batch: Batch, column: str, rows: Int64
+    presumed: Presumed, records: RecordTable, batch: Batch, column: str, rows: Int64
 ) -> None:
-    if len(rows) and not _selects(batch, column):
-        is_presumed = presumed.setdefault(column, np.zeros(len(records), np.bool_))
-        is_presumed[rows] = ~records.is_null(column, rows)
+    if not len(rows) or _selects(batch, column):
+        return
+    line = batch.line
+    kind = line.template if parse_selector(line.template) else "COLUMN=VALUE"
+    stating = f"{kind} {spell_condition(column, '')} => {line.meaning}"
+    advice = f"if it means nil, select such rows first, with {shell.quoted(stating)}"
+    is_presumed = presumed.setdefault((column, advice), np.zeros(len(records), np.bool_))
+    is_presumed[rows] = ~records.is_null(column, rows)
 
 
 def _with_nil(values: Values, is_nil: Bool) -> Values:
