@@ -18,7 +18,6 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
-from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.log import (
     DescribedLog,
     count_within,
@@ -38,7 +37,7 @@ from tracekit.trace.trace import RECORD_KEY
 ID_FIELDS = {
     *("process", "peer", "candidate", "holder", "owner", "node", "successor", "predecessor"),
     *("message", "request", "txn", "lock", "group", "instance", "snapshot", "position"),
-    *("outcome", "status", "code", *NAMES),
+    *("outcome", "status", "code", "vote", "leader"),
 }
 """The fields that name something, so that ``2.0`` can only mean ``2``."""
 
@@ -331,7 +330,7 @@ def _fill_in_field(
     """Does what `_fill_in` does, with the cells of some columns as this field needs them."""
     size = len(some.rows)
     cells = {name: known[name] for name in REFERENCE.findall(setting) if name in columns}
-    is_id = field in ID_FIELDS and bool(columns)
+    is_id = field.rpartition(".")[2] in ID_FIELDS and bool(columns)
     is_compound = field in ("command", "value") and len(cells) > 1
     if is_id or (some.is_by_cells and (is_compound or field == "command")):
         cells = {name: as_ids(values) for name, values in cells.items()}
