@@ -22,7 +22,6 @@ from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.doubts.announcements import find_announcements
 from tracekit.inputs.read.descriptions.doubts.cut_values import Longer, Tails
-from tracekit.inputs.read.descriptions.doubts.empty_cells import EmptyCells
 from tracekit.inputs.read.descriptions.doubts.endings import doubt_endings
 from tracekit.inputs.read.descriptions.doubts.near_misses import doubt_near_misses
 from tracekit.inputs.read.descriptions.doubts.placeholders import (
@@ -39,6 +38,7 @@ from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matcher, Matches, merge_matches
 from tracekit.inputs.read.descriptions.matching.records import RecordMatcher
 from tracekit.inputs.read.descriptions.opening import open_lines, open_rows
+from tracekit.inputs.read.descriptions.operations.empty_cells import EmptyCells
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.runs.runner_output import RunnerOutput
