@@ -270,7 +270,7 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
     That is not needed where READ has already shown lines to start from.
     """
     logs = []
-    misread = []
+    misread: list[Path] = []
     for run in runs:
         drafts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
         if run.result.verdict is not Verdict.UNKNOWN or not drafts:

@@ -59,6 +59,18 @@ class TestInEachContainer:
         assert judge(container(rows, "run"), rule).exit_code == 0
         assert judge(container(rows[::-1], "run"), rule).exit_code == 1
 
+    @pytest.mark.parametrize("name", ["ts", "created_at"])
+    def test_sorting_newest_first_may_keep_the_order_of_ties(self, container, name):
+        rows = orders(**{name: lambda order, _: f"2026-05-01 10:00:0{order}"})
+        rule = "event=shipped only after event=placed"
+        assert judge(container(rows[::-1], "run"), rule).exit_code == 0
+        rows.sort(key=lambda row: row[name], reverse=True)
+        assert judge(container(rows, "run"), rule).exit_code == 3
+
+    def test_times_without_a_unit_show_that_the_newest_is_first(self, container):
+        rows = orders(t=lambda order, step: order + step / 2)[::-1]
+        assert judge(container(rows, "run"), "shipped only after placed").exit_code == 0
+
     def test_columns_may_be_named_like_those_of_a_trace(self, container):
         for kinds in (["send", "receive"], ["in", "out"]):
             rows = orders(process=lambda *_: "a", kind=lambda _, step, own=kinds: own[step])

@@ -31,12 +31,14 @@ class LogCells:
     rows: for each line, its row in `records`.
     unit: what the lines' numbers count.
     time_note: a clause that says which column has the times.
+    is_rearranged: whether sorting or partitioning may have swapped rows with equal times.
     """
 
     records: RecordTable
     rows: Int64
     unit: str
     time_note: str = ""
+    is_rearranged: bool = False
 
     def column(self, name: str) -> Values:
         """Returns the cell of each line."""

@@ -222,6 +222,9 @@ class Judge:
             )
             advice = "--order times, if several processes share a file; otherwise --order lines"
             yield Doubt(is_close, why, advice)
+            text = "no time orders the two steps, and the table is newest first or partitioned"
+            advice = "export the rows oldest first, or with finer times"
+            yield Doubt(order.has_swappable(), Statement(Why.ORDER_UNKNOWN, text), advice)
         if len(step.strays):
             may_own = isin(self.lines.ids, self.stories.owners.find_possible(step.strays))
             why = Statement(Why.FIELD_MISSING, "a line without a known id may be the missing step")

@@ -109,6 +109,12 @@ class Order:
         is_close[is_close] = numbers_of(pc.not_equal(*tags))
         return is_close
 
+    def has_swappable(self) -> Bool:
+        """Returns which lines have a partner at the same time, in a table that was rearranged."""
+        by_log = [bool(log.cells and log.cells.is_rearranged) for log in self.journal.logs]
+        is_tied = self._in_own_log(self._find_row_after(-1), self._find_row_after(0))
+        return is_tied & (self.journal.spread(by_log)[self.lines.rows] > 0)
+
     def is_covered(self, after_ns: int) -> Bool:
         """Returns for which lines every log that may have a partner goes on for some time."""
         journal = self.journal

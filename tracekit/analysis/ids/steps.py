@@ -19,6 +19,7 @@ from tracekit.base.spelling import is_near_miss
 from tracekit.base.words import count
 from tracekit.english.grammar import DONE_BEFORE, IS_FALSE, NEGATION
 from tracekit.inputs.read.records.selectors import (
+    Fold,
     Selector,
     as_name,
     as_whole_value,
@@ -85,24 +86,32 @@ class StepLines:
         if selector is None:
             return nowhere, ~nowhere
         fold = pc.utf8_lower if phrase == phrase.lower() else None
-        is_selected = nowhere.copy()
-        if any(map(selector.fits, journal.tables)):
-            is_selected = journal.ask_tables(partial(selector.select, fold=fold)) > 0
-            damaged = np.flatnonzero(journal.ask_tables(lambda records: records.is_damaged))
-            self.gaps += [f"the record at {journal.place(row)} is damaged" for row in damaged[:1]]
-        elif not matching(journal.messages, _as_expression(phrase)).any():
-            lacking = (selector.list_missing(records) for records in journal.tables)
-            partly = (names for names in lacking if len(names) < len(selector.names))
-            self.gaps += [f"the table has no column {names[0]}" for names in partly]
-
-        is_event = journal.events >= 0
-        if is_event.any() and selector.fits(
-            events := as_records(self.stories.trace, selector.names)
-        ):
-            is_selected[is_event] = selector.select(events, fold)[journal.events[is_event]]
+        is_selected = self._select_rows(phrase, selector, fold) | self._select_events(
+            selector, fold
+        )
         if not is_selected.any() or parse_members(phrase):  # A quoted key may be at any depth.
             return is_selected, ~nowhere
         return is_selected, journal.ask_tables(lambda table: ~selector.lacks_columns(table)) == 0
+
+    def _select_rows(self, phrase: str, selector: Selector, fold: Fold | None) -> Bool:
+        journal = self.stories.journal
+        if any(map(selector.fits, journal.tables)):
+            damaged = np.flatnonzero(journal.ask_tables(lambda records: records.is_damaged))
+            self.gaps += [f"the record at {journal.place(row)} is damaged" for row in damaged[:1]]
+            return journal.ask_tables(partial(selector.select, fold=fold)) > 0
+        for missing in map(selector.list_missing, journal.tables):
+            has_others = len(missing) < len(selector.names)
+            if has_others and not matching(journal.messages, _as_expression(phrase)).any():
+                self.gaps.append(f"the table has no column {missing[0]}")
+        return np.zeros(len(journal), np.bool_)
+
+    def _select_events(self, selector: Selector, fold: Fold | None) -> Bool:
+        rows = self.stories.journal.events
+        is_event = rows >= 0
+        if not is_event.any():
+            return is_event
+        events = as_records(self.stories.trace, selector.names)
+        return is_event & selector.fits(events) & selector.select(events, fold)[rows]
 
     @cached_property
     def near_spellings(self) -> dict[str, str]:

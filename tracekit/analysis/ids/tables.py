@@ -29,8 +29,9 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.lines.times import NO_DATE
+from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.parse.times.columns import parse_times
+from tracekit.inputs.parse.times.columns import parse_times, rank_times
 from tracekit.inputs.parse.times.looks import CLOCK, COLUMNS
 from tracekit.inputs.parse.values import Codes, Values, spell_instants
 from tracekit.inputs.read.records import finding
@@ -83,15 +84,17 @@ def open_parquet_log(path: Path, name: str, pers: Sequence[Per]) -> OpenLog:
     """Reads a Parquet file."""
     records = finding.read_arrow_records(read_encoded_table(path), (), str(path))
     lines = LineTable(name, records.table.lines, records.table.texts)
-    return _prepare(lines, LogCells(records, np.arange(len(lines)), "row"), pers)
+    has_parts = isinstance(path, MemoryPath) and path.origin is not None
+    cells = LogCells(records, np.arange(len(lines)), "row", is_rearranged=has_parts)
+    return _prepare(lines, cells, pers)
 
 
 def open_text_log(text: Text, pers: Sequence[Per]) -> OpenLog:
     """Reads any text. Raises TracekitError TK201 if its records cannot be found."""
     lines = text.whole()
     log = _find_table(lines, pers) or OpenLog(lines, lines.texts)
-    has_time_column = log.cells and log.cells.time_note
-    return log.turn_around() if not has_time_column and text.is_newest_first() else log
+    is_settled = log.cells and (log.cells.time_note or log.cells.is_rearranged)
+    return log.turn_around() if not is_settled and text.is_newest_first() else log
 
 
 def _find_table(lines: LineTable, pers: Sequence[Per]) -> OpenLog | None:
@@ -170,17 +173,22 @@ def _prepare(lines: LineTable, cells: LogCells, pers: Sequence[Per]) -> OpenLog:
         return OpenLog(lines, texts, cells)
     stamps = {name: _spell_times(cells, name) for name in list_times(cells.records)}
     usual = {name: own for name, own in stamps.items() if 2 * own.null_count < len(own)}
-    if not usual:
-        return OpenLog(lines, texts, cells)
+    name = None
+    if usual:
+        name, note = _choose_time(usual, partial(pers[0].read, texts))
+        cells = replace(cells, time_note=note)
+        times = _complete_times(stamps, name, lines.texts)
+        lines = replace(lines, wrapper_times=partial(_look_up, lines.numbers, times))
 
-    name, note = _choose_time(usual, partial(pers[0].read, texts))
-    cells = replace(cells, time_note=note)
-    times = _complete_times(stamps, name, lines.texts)
-    lines = replace(lines, wrapper_times=partial(_look_up, lines.numbers, times))
-    steps = np.diff(lines.times.comparable[lines.times.utc != 0])
-    direction = direction_of_steps(steps)
-    log = OpenLog(lines, texts, cells)
-    return log.turn_around() if direction is Direction.BACKWARD else log
+    if name:
+        readings = lines.times.comparable[lines.times.utc != 0]
+    else:  # A column that cannot time the steps may still show how the rows are sorted.
+        sorting = next(iter(usual or filter(names_own_time, stamps)), None)
+        ranks = rank_times(cells.column(sorting)) if sorting else None
+        readings = ranks.array[ranks.filled] if ranks else lines.numbers
+    if direction_of_steps(np.diff(readings)) is not Direction.BACKWARD:
+        return OpenLog(lines, texts, cells)
+    return OpenLog(lines, texts, replace(cells, is_rearranged=True)).turn_around()
 
 
 def _name_cells(texts: pa.Array, cells: LogCells, keys: Sequence[str]) -> pa.Array:
@@ -202,7 +210,8 @@ def _spell_times(cells: LogCells, name: str) -> pa.Array:
     written = cells.column(name)
     sample = written.distinct[:10]
     if matching(sample, f"^{CLOCK}").all() and cells.records.has("date"):
-        return pc.binary_join_element_wise(cells.column("date").texts(), written.texts(), " ")
+        days = pc.replace_substring_regex(cells.column("date").texts(), r"[T ]\d\d:.*", "")
+        return pc.binary_join_element_wise(days, written.texts(), " ")
     if matching(sample, r"[^\d.eE+-]").any():
         return written.texts()
     times = parse_times(written, unit_of(name) if names_own_time(name) else None)

@@ -117,9 +117,8 @@ class RecordMatcher(Matcher):
             return ""
         texts = self.log.texts
         value = as_whole_value(re.escape(word))
-        if self._is_settled(line) or any(
-            matching(some, value).any() for some in (texts[:SAMPLE], texts)
-        ):
+        is_value = self._is_settled(line) or matching(texts[:SAMPLE], value).any()
+        if is_value or matching(texts, value).any():
             self._whole_values.add(word)
             return BY_CELLS
         return BY_SPELLING if matching(texts, as_name(word)).any() else ""
