@@ -113,3 +113,11 @@ def test_a_join_may_repeat_a_column():
 def test_a_missing_column_is_not_an_empty_one():
     result = judge(as_parquet(orders(), "run"), "never event=shipped carrier=")
     assert result.exit_code == 3 and "no column carrier" in str(result)
+
+
+def test_a_small_file_with_too_many_rows_is_refused(monkeypatch):
+    monkeypatch.setattr("tracekit.analysis.ids.reading.MAX_BYTES", 100_000)
+    table = as_parquet(orders() * 1000, "run")
+    assert Path(table).stat().st_size < 10_000
+    with pytest.raises(tracekit.TracekitError, match="takes at most"):
+        judge(table, IN_TIME)

@@ -25,10 +25,11 @@ from tracekit.inputs.recognize.detection import is_declared, own_reader, recogni
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.runs import ALWAYS_RECORDINGS, Inputs
 from tracekit.inputs.whole.table_file import is_only_for_ids, without_events
-from tracekit.trace.parquet import MAGIC
+from tracekit.trace.parquet import MAGIC, open_parquet
 
 LOG_SUFFIXES = {".log", ".out", ".err", *ALWAYS_RECORDINGS}
 MAX_BYTES = 2 * 10**9
+BYTES_PER_CELL = 25
 BYTES_PER_BYTE = 7
 """About this much memory is needed for each byte of a log."""
 
@@ -136,8 +137,16 @@ def _needs_events(file: Path, settings: Settings) -> bool:
     return bool(settings.from_) or not is_text(file)
 
 
+def _measure_as_text(file: Path) -> int:
+    """Returns the bytes of a log. Parquet may be a hundredth of the size of its rows' text."""
+    if not is_plain_parquet(file):
+        return size_of(file)[0]
+    with open_parquet(file) as table:
+        return int(table.metadata.num_rows * table.metadata.num_columns * BYTES_PER_CELL)
+
+
 def _require_room(files: Sequence[Path], room: int) -> None:
-    total = sum(size_of(file)[0] for file in files)
+    total = sum(map(_measure_as_text, files))
     if total > MAX_BYTES:
         summary = f"--per takes at most {size(MAX_BYTES)} of logs"
         raise TracekitError("TK346", summary, found=size(total), help="check a shorter period")
