@@ -75,6 +75,7 @@ class TestInEachContainer:
         for kinds in (["send", "receive"], ["in", "out"]):
             rows = orders(process=lambda *_: "a", kind=lambda _, step, own=kinds: own[step])
             assert judge(container(rows, "run"), f"never kind={kinds[1]}").exit_code == 1
+        assert judge(container(rows, "run"), "kind=out at most once").exit_code == 0
 
     def test_a_cell_may_have_line_breaks(self, container):
         rows = orders(note=lambda *_: "first,\n then refunded")
@@ -121,3 +122,14 @@ def test_a_small_file_with_too_many_rows_is_refused(monkeypatch):
     assert Path(table).stat().st_size < 10_000
     with pytest.raises(tracekit.TracekitError, match="takes at most"):
         judge(table, IN_TIME)
+
+
+@pytest.mark.parametrize("container", [as_parquet, as_frame])
+def test_a_draft_counts_only_if_it_decides(container):
+    def judge_calls(calls):
+        rows = [{"client": "a", "op": op, "key": "x1", "value": value} for op, value in calls]
+        return tracekit.analyze(container(rows, "run"), per="key", rule="never op=delete")
+
+    assert judge_calls([("write", 1), ("write", 2), ("read", 1)]).exit_code == 1
+    unclear = [(op, f"{op}{at}") for at, op in enumerate(["write", "read"] * 8)]
+    assert judge_calls(unclear).exit_code == 0

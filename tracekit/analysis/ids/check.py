@@ -14,7 +14,7 @@ from tracekit.analysis.ids.judging import Judge
 from tracekit.analysis.ids.model import IdSummary
 from tracekit.analysis.ids.owners import Owners
 from tracekit.analysis.ids.per import parse_per
-from tracekit.analysis.ids.reading import require_per
+from tracekit.analysis.ids.reading import needs_no_draft, require_per
 from tracekit.analysis.ids.rules import Form, name_rules
 from tracekit.analysis.ids.sources import read_journal
 from tracekit.analysis.ids.steps import StepLines
@@ -27,6 +27,8 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution, trace_as_read
 from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.settings import Settings
+from tracekit.inputs.whole.table_file import without_events
+from tracekit.results import Verdict
 from tracekit.trace.trace import Trace, is_converted
 
 MIN_REPEATED = 3
@@ -47,17 +49,21 @@ def check_with_ids(
     rules = name_rules(settings.rule)
     if progress:
         progress("ids", 0, len(rules) + 1)
-    # The stored keys of a converted log stand in for its lines.
-    trace = trace_as_read(execution) if is_converted(execution.trace) else execution.trace
-    stories = _read_stories(trace, settings)
     patterns = tuple(
         pattern
         for pattern in settings.check
         if not (pattern.startswith("rule.") and fnmatch.filter(rules, pattern))
     )
     others = replace(settings, per=(), rule=(), check=patterns)
+    check_events = cache(partial(check_others, execution, others))
+    if _is_unasked_draft(execution.trace, settings) and check_events().verdict is Verdict.UNKNOWN:
+        execution = Execution(without_events(execution.trace.files), execution.options)
+
+    # The stored keys of a converted log stand in for its lines.
+    trace = trace_as_read(execution) if is_converted(execution.trace) else execution.trace
+    stories = _read_stories(trace, settings)
     if len(execution.trace):
-        result = _with_accounts(check_others(execution, others), stories)
+        result = _with_accounts(check_events(), stories)
     else:
         # Without files, nothing summarizes the logs. The groups do that better.
         without_files = Execution(replace(execution.trace, files=()), execution.options)
@@ -89,6 +95,13 @@ def check_with_ids(
         ids=_summarize_ids(stories, settings.per, all_steps),
         seconds=time.perf_counter() - started,
     )
+
+
+def _is_unasked_draft(trace: Trace, settings: Settings) -> bool:
+    """Whether all events are guesses about Parquet tables. Those count only if they decide."""
+    tables = {file.name for file in trace.files if needs_no_draft(file, settings)}
+    guessed = (one for one in trace.accounts if one.reader != "operations")
+    return 0 < len(trace.accounts) == sum(Path(one.source).name in tables for one in guessed)
 
 
 def _read_stories(trace: Trace, settings: Settings) -> Stories:

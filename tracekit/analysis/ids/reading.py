@@ -1,7 +1,8 @@
 """Makes runs of the files that ``--per`` applies to.
 
 An id goes through every service, so all those files are one run. A log in an unknown format gives
-no events here, and is never drafted. It only becomes one of the run's files.
+no events here, and is never drafted. It only becomes one of the run's files. So does a Parquet table
+that no draft can read.
 """
 
 from __future__ import annotations
@@ -92,17 +93,20 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
         has_format = _has_format(file)
         if has_format or file in logs or path in files.named or is_surely_log(file):
             own[path] = file
-            if has_format or _needs_events(file, config.settings(path)):
+            if has_format or config.settings(path).from_ or not is_text(file):
                 formatted.append(path)
     _require_room(list(own.values()), room)
 
-    if formatted or not own:
-        inputs = read_whole(
-            _select(files, formatted or list(files.paths)),
-            replace(config, given={**config.given, "join": True}),
-        )
-    else:
-        inputs = Inputs({without_events(list(own.values())): ()})
+    def read(paths: Sequence[str]) -> Inputs:
+        if own and not paths:
+            return Inputs({without_events(list(own.values())): ()})
+        joining = replace(config, given={**config.given, "join": True})
+        return read_whole(_select(files, paths or list(files.paths)), joining)
+
+    inputs = read(formatted)
+    needed = [path for path in formatted if not needs_no_draft(own[path], config.settings(path))]
+    if inputs.errors and needed != formatted:
+        inputs = read(needed)
     inputs.skipped = {
         path: "it does not look like a log; name it to include it"
         for path in files.paths
@@ -115,6 +119,11 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
     return inputs
 
 
+def needs_no_draft(file: Path, settings: Settings) -> bool:
+    """Whether a file is a Parquet table whose rows are enough for all that the user asks."""
+    return is_plain_parquet(file) and is_only_for_ids(file, settings)
+
+
 def is_surely_log(file: Path) -> bool:
     """Whether a file's name or format shows that it is a log, whatever its lines look like."""
     return not LOG_SUFFIXES.isdisjoint(file.suffixes) or has_log_records(file)
@@ -123,18 +132,9 @@ def is_surely_log(file: Path) -> bool:
 def _has_format(file: Path) -> bool:
     """Whether a file is a recording with checks of its own, and not just a table or a log."""
     head = head_of(file)
-    if head.startswith(MAGIC):
-        return not is_plain_parquet(file)
-    if own_reader(file, head):
+    if head.startswith(MAGIC) or own_reader(file, head):
         return True
     return is_declared(file) and recognise(file, head) is not None
-
-
-def _needs_events(file: Path, settings: Settings) -> bool:
-    """Whether a file without a format is read for the other checks too."""
-    if is_plain_parquet(file):
-        return not is_only_for_ids(file, settings)
-    return bool(settings.from_) or not is_text(file)
 
 
 def _measure_as_text(file: Path) -> int:

@@ -107,10 +107,13 @@ def _read_frame(source: Any, settings: Settings) -> Trace:
     columns, metadata = _split_columns(source)
     is_declared = any(os.fsdecode(key).startswith("tracekit.") for key in metadata or ())
     files = (_as_parquet(columns),) if settings.per and not is_declared else ()
-    has_operations = columns.keys() >= set(REQUIRED)
-    if files and not has_operations and is_only_for_ids(files[0], settings):
-        return without_events(files)
-    table = without_repetitions(_read_table(columns, metadata, settings.from_))
+    try:
+        table = without_repetitions(_read_table(columns, metadata, settings.from_))
+    except TracekitError:
+        has_operations = columns.keys() >= set(REQUIRED)
+        if files and not has_operations and is_only_for_ids(files[0], settings):
+            return without_events(files)
+        raise
     return replace(in_vector_order(in_real_order(table)), files=files)
 
 

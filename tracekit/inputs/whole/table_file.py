@@ -64,7 +64,7 @@ def _choose(path: Path, table: pa.Table, choice: Choice | None) -> Choice:
 
 
 def is_only_for_ids(file: Path, settings: Settings) -> bool:
-    """Whether ``--per`` is all that reads a Parquet file, which then needs no draft."""
+    """Whether ``--per`` is all that is asked of a Parquet file which is not a trace."""
     has_other_checks = any(not name.startswith("rule.") for name in settings.check)
     if not settings.per or settings.from_ or settings.expect or has_other_checks:
         return False
