@@ -14,7 +14,7 @@ from tracekit.base.words import clean, shorten_within
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.files import choose_logs, open_logs
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.suggestions import UNKNOWN_COLUMNS
+from tracekit.inputs.recognize.overview import NOT_UNDERSTOOD
 
 WIDTH = 91
 """An error's labels take the rest of a line."""
@@ -28,7 +28,7 @@ def summarize_files(paths: Iterable[Path]) -> LogSummary:
 
 def is_shown_as_table(error: TracekitError, paths: Iterable[Path]) -> bool:
     """Whether an error shows all that some files hold. JSON Lines may be a log, with more to say."""
-    if error.summary != UNKNOWN_COLUMNS:
+    if not (error.found or "").endswith(NOT_UNDERSTOOD):
         return False
     return not any(re.search(rb'(?m)^\{ *"', head_of(log)) for log in choose_logs(paths))
 

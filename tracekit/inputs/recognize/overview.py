@@ -34,6 +34,7 @@ from tracekit.inputs.read.records.roles import (
 from tracekit.inputs.read.records.selectors import parse_selector, spell_condition
 from tracekit.inputs.read.records.table import RecordTable, as_ids
 
+NOT_UNDERSTOOD = "tracekit could not tell what they mean"
 MAX_BYTES = 32 << 20
 MAX_FILES = 64
 MAX_LINES = 20
@@ -86,7 +87,7 @@ class Overview:
         """Says how many rows there are."""
         rows = count(self.counts.total(), "row")
         size = rows if self.is_whole else f"the first {rows}"
-        return f"{size}; tracekit could not tell what they mean"
+        return f"{size}; {NOT_UNDERSTOOD}"
 
     def __str__(self) -> str:
         return "\n".join(map(clean, [*self._lay_out(), "", *self._advise()]))

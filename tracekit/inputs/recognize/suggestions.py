@@ -51,7 +51,6 @@ HINTS = {
     "tables": "VERB says what happened. Fields take the record's keys, as in: => write key={item.id}",
 }
 """By guide, how to complete an option."""
-UNKNOWN_COLUMNS = "the table needs a description"
 GUESSED = "These are guesses. Compare them with your log, then add them all to the command."
 _STAMP = re.compile(rf"\d{{5}}|.{{0,40}}?(?:{TIMESTAMP})")
 _JSON_TEXT = re.compile(r'"(?P<key>[^"]+)": ?"(?P<text>[^"]*[^\W\d]{2}[^"]*)"')
@@ -259,8 +258,9 @@ def suggest_lines(
     readable = {files[path]: error for path, error in errors.items() if path in files}
     if overview := survey_tables(list(readable)):
         first = _speak_for_all(readable.values(), overview.summary, str(overview), undrafted)
-        for error in readable.values():
-            error.summary = UNKNOWN_COLUMNS
+        for path, error in errors.items():
+            if path not in undrafted or error.code == "TK103":  # A draft may yet read the others.
+                error.summary = "the table needs a description"
         first.at = _list_some([path for path in errors if path in files])
         return
     texts = {file: error for file, error in readable.items() if error.code != "TK103"}
