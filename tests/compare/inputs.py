@@ -18,7 +18,7 @@ from tracekit.registry import checks
 
 ROOT = manual.ROOT
 MAKES_FILES = re.compile(
-    r"(?:sed|grep|cp|echo|tar|for|python \w+\.py|tracekit (?:convert|simulate|shrink)) |.*--update-baseline"
+    r"(?:sed|grep|cp|echo|tar|for|python \w+\.py|tracekit (?:convert|simulate|shrink))(?: |$)|.*--update-baseline"
 )
 """Matches the manual's commands that prepare an analysis, and start no server."""
 IS_LEFT_OUT = re.compile(r" \| |--follow|--engine|--transport|--help|--format|--output| -o ")
