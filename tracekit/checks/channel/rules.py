@@ -17,7 +17,13 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.rules.facts import Facts
-from tracekit.checks.rules.gaps import DeclaredWhole, earlier_receipts, pair_codes, whole_run
+from tracekit.checks.rules.gaps import (
+    DeclaredWhole,
+    earlier_receipts,
+    logging_of,
+    pair_codes,
+    whole_run,
+)
 from tracekit.checks.rules.rows import Codes, RowView
 from tracekit.checks.rules.rule import Finding, never, rule, together
 from tracekit.execution import Execution
@@ -367,7 +373,11 @@ def _facts(c: Channels) -> dict[str, int]:
 def _name_strays(c: Channels) -> str:
     """Names the lost and doubled messages of a described log, unless its faults explain them."""
     trace = c.trace
-    if not trace.run.is_described or trace.whole is not trace or not len(c.messages.receives):
+    if (
+        not logging_of(trace).has_templates
+        or trace.whole is not trace
+        or not len(c.messages.receives)
+    ):
         return ""
     if trace.is_kind(Kind.FAULT).any():
         return ""

@@ -18,6 +18,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.history import DESCRIBED_BY_RESULT, history_of
+from tracekit.checks.rules.gaps import logging_of
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import BEGINNING, NEVER, overlapping
 from tracekit.results import CheckResult
@@ -54,7 +55,7 @@ def judge_with_any_starts(
     which = " for some calls" if (execution.operations.invoke >= 0).any() else ""
     sentence = f"But no invocation is recorded{which}, and a slow call may explain it."
     why = Statement(Why.EVENTS_MISSING, sentence).after_finding(first.summary)
-    if execution.trace.run.is_described:
+    if logging_of(execution.trace).has_templates:
         step = MARK_DURATION
     else:
         step = "record an invocation for every call" if which else GIVE_DURATION

@@ -18,7 +18,7 @@ from tracekit.checks.rules.work import (
     Wait,
     Work,
     chronology_of,
-    is_described,
+    has_verb,
     lacks_line,
 )
 from tracekit.english.activity import GIVES_UP
@@ -44,7 +44,7 @@ def find_work(execution: Execution) -> Iterator[Work]:
     if (steps.what == REQUEST).any() and (is_named.all() or "lock.name" not in locks.trace):
         requests = _Requests(locks, steps)
         yield requests.as_work()
-        if not (steps.what == END).any() and is_described(locks.trace, *RELEASES):
+        if not (steps.what == END).any() and has_verb(locks.trace, *RELEASES):
             yield requests.find_unreleased()
 
 

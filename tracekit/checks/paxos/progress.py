@@ -16,7 +16,7 @@ from tracekit.checks.rules.pieces import (
     name_processes,
     read_keys,
 )
-from tracekit.checks.rules.work import OPEN, Wait, Work, chronology_of, is_described, lacks_line
+from tracekit.checks.rules.work import OPEN, Wait, Work, chronology_of, has_verb, lacks_line
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 
@@ -31,7 +31,7 @@ def find_work(execution: Execution) -> Iterator[Work]:
     ballots = _find_ballots(execution)
     if not len(ballots):
         return
-    has_leaders = not trace.names.isdisjoint(LEADS) or is_described(trace, *LEADS)
+    has_leaders = not trace.names.isdisjoint(LEADS) or has_verb(trace, *LEADS)
     are_for_all = INSTANCE in trace and not trace.columns[INSTANCE].filled[ballots].any()
     if has_leaders or are_for_all:
         yield _find_elections(execution, ballots)

@@ -133,7 +133,7 @@ def agreement(paxos: Paxos) -> Finding:
         method += " and values accepted by a majority, by instance"
     reasons = paxos.incomplete("paxos.learn", "paxos.accepted")
     # If no printed acceptance has a value, the learned values decide.
-    if not paxos.trace.run.is_described or (paxos.accepted_messages.value >= 0).any():
+    if not paxos.logging.is_free_form or (paxos.accepted_messages.value >= 0).any():
         reasons += paxos.missing_values
     decisions = learned + chosen
     return one(
@@ -257,7 +257,7 @@ def value_choice(paxos: Paxos) -> Finding:
             Why.UNDECLARED, "the number of acceptors is not recorded (paxos.acceptors, or n)"
         )
     suspects = disputed[(choices.answers != YES) & (answers[disputed] == MAYBE)]
-    if paxos.trace.run.is_described and not paxos.missing_values:
+    if paxos.logging.omits_events and not paxos.missing_values:
         reasons += tuple(_doubt_choice(paxos, proposals[[case]]) for case in suspects[:1])
     why = paxos.ballots.doubt or why
     return every(
@@ -308,7 +308,7 @@ def quorums(paxos: Paxos) -> Finding:
         Why.EVENTS_MISSING, "the promises or acceptances up to that point are not recorded"
     )
     reasons = paxos.incomplete("paxos.accept", "paxos.learn")
-    shortfalls = doubt_quorums(paxos, learned) if paxos.trace.run.is_described else Finding(0)
+    shortfalls = doubt_quorums(paxos, learned) if paxos.logging.omits_events else Finding(0)
     reasons += shortfalls.reasons
     return every(
         cases,
@@ -350,7 +350,7 @@ def unique_ballot(paxos: Paxos) -> Finding:
 def _ballot_proposers(paxos: Paxos) -> PaxosSteps:
     """The processes that use each ballot in each instance."""
     begun = paxos.begun
-    if paxos.trace.run.is_described:
+    if paxos.logging.is_free_form:
         # Simple programs let proposers race for a number. That is safe if it is promised only once.
         promises = paxos.own(paxos.promises)
         is_made = paxos.named("paxos.promise") & ~paxos.kind(Kind.RECEIVE)

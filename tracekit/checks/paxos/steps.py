@@ -258,7 +258,7 @@ class Paxos(Timeline):
         last = self.ballots.read("paxos.last_ballot", self.rows)
         reports = self.named("paxos.promise") & (last >= 0) & (self.actor >= 0)
         reported = self._steps(reports, self.actor, last, self._values("last_value"))
-        if self.trace.run.is_described:
+        if self.logging.is_free_form:
             reported = reported[~self._may_be_initial(reported)]
         steps = self.accepted_states + self.accepted_messages + reported[reported.instance >= 0]
         lacking = np.flatnonzero(steps.value < 0)
@@ -482,7 +482,7 @@ class Paxos(Timeline):
         which, of = steps.join(asked, "instance", "ballot")
         for_others = np.zeros(len(steps), np.bool_)
         for_others[which[steps.process[which] != asked.process[of]]] = True
-        if self.trace.run.is_described:  # A printed line need not say who asked.
+        if self.logging.is_free_form:  # A printed line need not say who asked.
             for_others |= self.among(self.gaps.declared_all)[steps.process]
         received = self.kind(Kind.RECEIVE)[steps.at]
         sent = self.kind(Kind.SEND)[steps.at]

@@ -93,7 +93,6 @@ class Pbft(Timeline):
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
         self._codes: dict[str, int] = {}
-        self.is_described = self.trace.run.is_described
         self.view = self.numbers("pbft.view")
         self.sequence = self.numbers("pbft.sequence")
         self.digest = self.values("pbft.digest", self._code)
@@ -303,7 +302,7 @@ class Pbft(Timeline):
     @cached_property
     def n(self) -> int:
         """The number of replicas: as declared, or else the number that vote (a lower bound)."""
-        if self.trace.run.n or not self.is_described:
+        if self.trace.run.n or not self.logging.omits_events:
             return self.trace.run.n or int(self.in_run(Pbft._voters).sum())
         return max(self._count_described_replicas(), self.of_run._count_described_replicas())
 
@@ -409,7 +408,7 @@ class Pbft(Timeline):
             "executes": self.messages("pbft.execute"),
             "checkpoint": self.messages("pbft.checkpoint"),
         }
-        if self.is_described:
+        if self.logging.is_free_form:
             about["pre-prepare"] += self.lines("pbft.pre_prepare")
             about["prepare"] = self.lines("pbft.prepare")
             about["commit"] = self.lines("pbft.commit")

@@ -10,6 +10,7 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.pbft.messages import INSTALLS, Messages, Pbft
 from tracekit.checks.rules.answers import MAYBE, answer
+from tracekit.checks.rules.gaps import logging_of
 from tracekit.checks.rules.rule import Finding, every, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
@@ -19,7 +20,9 @@ from tracekit.trace.schema import Kind
 def _applies(execution: Execution) -> bool:
     """A trace that records its state machines leaves this to ``smr.prefix``."""
     trace = execution.trace.whole
-    return "pbft.execute" in trace.names and (trace.run.is_described or "smr.command" not in trace)
+    return "pbft.execute" in trace.names and (
+        logging_of(trace).has_templates or "smr.command" not in trace
+    )
 
 
 @rule(
@@ -53,8 +56,8 @@ def _judge_numbered(p: Pbft, executed: Messages) -> Finding:
     is_repeat = ~isin(executed.at, executed.first("process", "sequence", "digest").at)
     is_late = has_previous & (rank < highest)
     # A number that nobody executes belongs to a null request.
-    skips = has_previous & (rank > highest + 1) & p.is_described
-    if p.is_described and p.gaps.declared_complete:  # Otherwise its log may begin late.
+    skips = has_previous & (rank > highest + 1) & p.logging.is_free_form
+    if p.logging.is_free_form and p.gaps.declared_complete:  # Otherwise its log may begin late.
         resumes = p.running_max(_resumes(p).astype(np.int64))
         skips |= ~has_previous & (rank > 0) & (resumes[executed.at] == 0)
 

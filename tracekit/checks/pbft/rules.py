@@ -91,7 +91,7 @@ def agreement(p: Pbft) -> Finding:
     """Honest replicas execute the same request at a sequence number."""
     executed = p.executed
     reasons = p.incomplete("pbft.execute")
-    if p.is_described and reasons:
+    if p.logging.is_free_form and reasons:
         lines = p.lines("pbft.execute")
         lines = lines[p.honest[lines.process]]
         if (lines.digest < 0).all():
@@ -298,7 +298,7 @@ def prepared_certificate(p: Pbft) -> Finding:
     """An honest replica sends a commit only with a pre-prepare and matching prepares of a
     quorum.
     """
-    if p.is_described:
+    if p.logging.omits_arrivals:
         return _judge_described_commits(p)
     is_own = p.commits.process == p.commits.signer
     commits = p.commits[is_own & p.honest[p.commits.signer]].first("process", *MATCH)
@@ -480,7 +480,7 @@ def _witness(
 )
 def committed_certificate(p: Pbft) -> Finding:
     """An honest replica executes a request only with matching commits of a quorum."""
-    if p.is_described:
+    if p.logging.omits_arrivals:
         tally = tallies.tally_commits(p)
         return tallies.judge_tally(
             p,

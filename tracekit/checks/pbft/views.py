@@ -76,7 +76,7 @@ def view_change(p: Pbft) -> Finding:
 
 def _count_view_changes(p: Pbft) -> list[Finding]:
     """Judges the described new views that list no signers by the view changes before them."""
-    if not p.is_described or not p.receipts("pbft.view_change").any():
+    if not p.logging.is_free_form or not p.receipts("pbft.view_change").any():
         return []
     views = tallies.first_steps(p, "pbft.new_view")
     views = views[~p.present("pbft.signers")[views.at] & (views.view >= 0)]

@@ -25,7 +25,7 @@ from tracekit.checks.raft.lives import CLUSTER, MEMBERS
 from tracekit.checks.raft.state import MESSAGES
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.facts import expand_ranges
-from tracekit.checks.rules.gaps import with_coverage_renamed
+from tracekit.checks.rules.gaps import logging_of, with_coverage_renamed
 from tracekit.checks.rules.sections import Sections, SectionsDiffer, name_in_section, sections_of
 from tracekit.execution import Execution, Options
 from tracekit.history.empty_columns import is_empty
@@ -160,7 +160,7 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
     # An empty name also stands for nobody.
     stands_alone = np.full(len(groups), "" in trace.processes)
     # What described lines prove about entries is decided for one group at a time.
-    stands_alone |= trace.run.is_described and "raft.log_from" in trace
+    stands_alone |= logging_of(trace).omits_events and "raft.log_from" in trace
     if _has_order_without_ids(trace):
         stands_alone |= ~having(_has_message_id(trace))
     sort = np.where(stands_alone, -1 - np.arange(len(groups)), sort)

@@ -13,6 +13,7 @@ from tracekit.base.words import listed
 from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE
 from tracekit.checks.raft.unsettled import Cluster, unsettled_clusters
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.gaps import logging_of
 from tracekit.checks.rules.work import (
     MIN_RETRIES,
     NO_ROWS,
@@ -20,7 +21,7 @@ from tracekit.checks.rules.work import (
     Measure,
     Wait,
     Work,
-    is_described,
+    has_verb,
     lacks_line,
 )
 from tracekit.english.activity import INSTALLS, MENTIONS_APPLYING
@@ -33,7 +34,7 @@ FOLLOWER_APPLIES = "a follower applies an entry (=> apply)"
 
 def find_work(execution: Execution) -> Iterator[Work]:
     """Yields the commits that each group owes, and then what its servers owe."""
-    if "raft" not in execution.topics and not execution.trace.run.is_described:
+    if "raft" not in execution.topics and not logging_of(execution.trace).has_templates:
         return  # Other protocols need not bring every replica up to date.
     for cluster in execution.derive(unsettled_clusters):
         log = _GroupPositions(cluster)
@@ -108,7 +109,7 @@ class _GroupPositions:
     def never_applies(self) -> bool:
         """Whether applying is described, and no line shows it."""
         has_none = "smr.command" not in self.trace and not len(self.applies.at)
-        return has_none and is_described(self.trace, "apply")
+        return has_none and has_verb(self.trace, "apply")
 
     def shows_followers(self, steps: _Steps) -> bool:
         """Whether followers record an index too, and not only when they start or step down."""
@@ -148,7 +149,7 @@ class _GroupPositions:
 
     def find_first_commit(self) -> Work | None:
         """Returns the commit that a leader may owe, if there is none and no template for proposals."""
-        is_unclear = is_described(self.trace, "commit") and not is_described(self.trace, *PROPOSE)
+        is_unclear = has_verb(self.trace, "commit") and not has_verb(self.trace, *PROPOSE)
         if not is_unclear or self.committed or self.lead < 0:
             return None
         at = np.array([self.lead])

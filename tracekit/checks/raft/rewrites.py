@@ -21,7 +21,7 @@ def find_step_ends(raft: ServerStates, at: Int64, is_append: Bool) -> Int64:
 
 def _are_one_step(raft: ServerStates, first: Int64, second: Int64) -> Bool:
     begins_step = raft.first | raft.restart | raft.kind(Kind.RECEIVE) | raft.flags("raft.observed")
-    if not raft.trace.run.is_described:
+    if not raft.logging.prints_apart:
         are_adjacent: Bool = (second == first + 1) & ~begins_step[second]
         return are_adjacent
 

@@ -45,12 +45,12 @@ def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
     if OBSERVED in raft.trace:
         is_unrecorded &= ~is_seen_through_election(raft, won.at)
         is_unrecorded |= may_have_died_unobserved(raft, won.at)
-    if raft.trace.run.is_described:
+    if raft.logging.logs_alike:
         is_unrecorded &= ~_have_no_vote_left(raft, won, votes)
     voted = np.where(is_unrecorded | _voted_for_alias(raft, won, votes), MAYBE, NO)
     election, vote = won.join(votes, "term", process="candidate")
     shown = _is_in_time(raft, votes.at[vote], won.at[election])
-    if raft.trace.run.is_described:  # A voter may print its line after it has responded.
+    if raft.logging.prints_apart:  # A voter may print its line after it has responded.
         shown = np.maximum(shown, MAYBE)
     # It voted for itself when it began to campaign.
     shown[votes.voter[vote] == won.process[election]] = YES

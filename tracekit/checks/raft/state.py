@@ -483,7 +483,7 @@ class ServerStates(Timeline):
     @property
     def may_follow_messages(self) -> bool:
         """Whether quorums may be judged by messages. Templates seldom describe all of them."""
-        if not self.trace.run.is_described:
+        if not self.logging.omits_events:
             return True
         return self.gaps.declared_complete and self.execution.messages.identified
 
@@ -524,7 +524,7 @@ class ServerStates(Timeline):
     def _unreadable(self) -> dict[str, Statement]:
         """By field, why its values cannot be used."""
         start = self.numbers("raft.log_from")
-        if self.trace.run.is_described and not self.shift:
+        if self.logging.is_free_form and not self.shift:
             start[(start == 0) & (first_terms(self.trace)[self.rows] == 0)] = -1  # A placeholder.
         reasons = {}
         for name, odd, why in (
@@ -539,7 +539,7 @@ class ServerStates(Timeline):
                 at = int(np.argmax(odd))
                 sentence = f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}"
                 reasons[name] = Statement(Why.FIELD_MISSING, sentence, excusable=False)
-        if self.trace.run.is_described and (start == 0).any() and start.min() >= -1:
+        if self.logging.is_free_form and (start == 0).any() and start.min() >= -1:
             sentence = f"only the entries from {self.shown(1)} on are compared"
             reasons["raft.log_from"] = Statement(Why.FIELD_MISSING, sentence, undescribed=True)
         return reasons
@@ -547,7 +547,7 @@ class ServerStates(Timeline):
 
 def _signs_of_restarts(raft: ServerStates) -> Bool:
     """The events which show that their process would record a restart."""
-    if raft.trace.run.is_described:  # The first start may have a template of its own.
+    if raft.logging.omits_events:  # The first start may have a template of its own.
         return (raft.restart & (raft.before(raft.running_max(raft.commit)) >= 0)) | raft.crash
     return raft.restart | raft.crash | raft.named("raft.init")
 

@@ -82,7 +82,7 @@ class Raft(ServerStates):
 
     def keep_proven(self, finding: Finding, prove: Callable[[], Bool] | None = None) -> Finding:
         """Allows for the lines that a description leaves out. See `DescribedLogs.keep_proven`."""
-        if not self.trace.run.is_described:
+        if not self.logging.omits_events:
             return finding
         if len(finding.broken):
             return self.described.keep_proven(finding, prove)

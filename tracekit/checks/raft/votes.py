@@ -103,14 +103,14 @@ def unrecorded_own_votes(raft: ServerStates, votes: Votes) -> tuple[Votes, Int64
     returns where it is not certain.
     """
     at = np.flatnonzero(raft.campaigns & (raft.term >= 0))
-    if raft.trace.run.is_described:  # Each candidacy has its line, but stepping down need not.
+    if raft.logging.omits_events:  # Each candidacy has its line, but stepping down need not.
         at = at[raft.states_role[at]]
     process = raft.process[at]
     entered = (raft.before(raft.term) != raft.term)[at] & ~raft.restart[at]
     entered &= raft.states_role[at]  # Otherwise it may have stepped down when it entered the term.
     stated = raft.present("raft.term")[at]
     own = Votes(at, process, raft.term[at], process, np.zeros(len(at), np.bool_), stated)
-    if raft.trace.run.is_described:
+    if raft.logging.prints_apart:
         entered &= ~_may_be_unsaved(raft, at) | own.among(votes, "term", "candidate")
     conflicts = own.among(votes, "voter", "term") & ~own.among(votes, "voter", "term", "candidate")
     certain = own[conflicts & (entered | raft.leads[at])].first("voter", "term")
@@ -160,7 +160,7 @@ def _casts(raft: ServerStates, at: Int64) -> Bool:
 
     At a server's first recorded state or at a restart, the vote may be an older one.
     """
-    had_state = (raft.before(raft.term)[at] >= 0) | raft.trace.run.is_described
+    had_state = (raft.before(raft.term)[at] >= 0) | raft.logging.is_free_form
     casts: Bool = ~raft.first[at] & ~raft.restart[at] & had_state
     return casts
 
@@ -272,7 +272,7 @@ def requested_votes(raft: ServerStates) -> Candidacy:
     term, last_term, last_index = (
         raft.numbers(f"raft.message_{what}")[at] for what in ("term", "log_term", "index")
     )
-    if raft.trace.run.is_described:
+    if raft.logging.is_free_form:
         term = np.where((term < 0) & is_sent & (raft.role[at] == CANDIDATE), raft.term[at], term)
     requests = Candidacy(at, candidate, term, last_term, last_index, at >= 0)
     return requests[np.minimum.reduce([term, last_term, last_index]) >= 0]

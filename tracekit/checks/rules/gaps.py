@@ -21,6 +21,8 @@ between two policies:
   rule must rule out a cut log by its own evidence, or it raises false alarms. It is in
   `assumed_whole`, and has to be asked for by that name.
 
+`Logging` has the gaps that follow from the way a run is logged, even if no line was lost.
+
 Most functions return a `Statement` that tells the user why events may be missing, or None, so ``a
 or b`` gives the first reason. If the trace is one *part* of a large run, `trace.outline` has the
 facts about the whole, including a *sample* with every sort of event at every process.
@@ -39,6 +41,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, unique
+from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.sections import sections_of
@@ -54,6 +57,52 @@ ANY_PROCESS = -1
 """In place of a process code: the event could be at any process."""
 MATCHING_FIELDS = ("message", "peer", "seq")
 """Fields that tie an event to its position and to the other end of its message."""
+
+
+@immutable_value
+class Logging:
+    """How a run's events were written down. Get it with `logging_of`.
+
+    A recorder writes one event for each step, in the schema's terms. A program's own print
+    statements, read through templates, promise less.
+
+    Attributes
+    ----------
+    omits_events: whole sorts of events may be left out on purpose, so a server may have stepped
+        down or removed an entry unseen.
+    omits_arrivals: a step is logged, but not the messages that led to it. A vote that was cast is
+        assumed to have arrived.
+    prints_apart: a line may be printed apart from its step: late, by another thread, or as one of
+        several.
+    logs_alike: a sort of event that one process logs, all would log.
+    is_free_form: a line has what its program chose to print. It may leave out a field that is
+        implied, or show a placeholder or a whole batch.
+    has_templates: the user chose the events with verbs, and knows them as lines. Advice must be in
+        those terms.
+    """
+
+    omits_events: bool = False
+    omits_arrivals: bool = False
+    prints_apart: bool = False
+    logs_alike: bool = False
+    is_free_form: bool = False
+    has_templates: bool = False
+
+
+RECORDED = Logging()
+PRINTED = Logging(
+    omits_events=True,
+    omits_arrivals=True,
+    prints_apart=True,
+    logs_alike=True,
+    is_free_form=True,
+    has_templates=True,
+)
+
+
+def logging_of(trace: Trace) -> Logging:
+    """How a run was logged. Checks ask for these facts, and not for the way that it was read."""
+    return PRINTED if trace.run.is_described else RECORDED
 
 
 def _missing(sentence: str, **facts: Any) -> Statement:

@@ -23,7 +23,7 @@ from tracekit.checks.rules.answers import MAYBE, NO, Answers, unless
 from tracekit.checks.rules.check import check
 from tracekit.checks.rules.facts import Facts, Groups
 from tracekit.checks.rules.fields import ORDER_FIELDS, domain_occurs, missing_fields
-from tracekit.checks.rules.gaps import Gaps
+from tracekit.checks.rules.gaps import Gaps, logging_of
 from tracekit.checks.rules.incomplete import Scope, account_for_events
 from tracekit.checks.rules.witness import clock_at
 from tracekit.execution import Execution, Options
@@ -458,7 +458,7 @@ def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[Statem
     why = finding.why or Statement(Why.EVENTS_MISSING, "")
     first = view.event(int(undecided[0]))
     trace = view.execution.trace
-    if trace.run.is_described:  # Its author knows the lines, not the events.
+    if logging_of(trace).has_templates:  # Its author knows the lines, not the events.
         first = trace.source(int(view.rows_at(undecided[:1])[0])) or first
     return (why.reworded(f"{cases} cannot be checked (first: {first}): {why}"),)
 

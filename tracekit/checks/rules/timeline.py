@@ -49,7 +49,7 @@ from tracekit.base.words import with_subjects
 from tracekit.checks.rules import witness
 from tracekit.checks.rules.assumed_whole import AssumedWhole
 from tracekit.checks.rules.facts import FactsT
-from tracekit.checks.rules.gaps import DeclaredWhole, Gaps, whole_run
+from tracekit.checks.rules.gaps import DeclaredWhole, Gaps, Logging, logging_of, whole_run
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution, transient
 from tracekit.results import Violation
@@ -435,6 +435,11 @@ class Timeline:
     def gaps(self) -> Gaps:
         """The facts about what the recording lacks."""
         return self.execution.derive(Gaps)
+
+    @property
+    def logging(self) -> Logging:
+        """The facts about how the run was logged."""
+        return logging_of(self.trace)
 
     def among(self, names: Container[str]) -> Bool:
         """Shape (names,): which processes are among these, such as `Gaps.declared_starts`."""

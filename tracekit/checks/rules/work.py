@@ -139,7 +139,7 @@ def chronology_of(execution: Execution) -> Chronology:
     return Chronology(execution.trace)
 
 
-def is_described(trace: Trace, *verbs: str) -> bool:
+def has_verb(trace: Trace, *verbs: str) -> bool:
     """Whether one of the user's templates has one of these verbs, even if no line matches it."""
     described = [account for account in trace.accounts if account.is_described]
     used = {verb for account in described for use in account.templates for verb in use.verbs}
@@ -155,6 +155,6 @@ def lacks_line(trace: Trace, closings: Int64, what: str, *verbs: str) -> str:
     what: continues "the line in which", such as ``a server commits``.
     """
     is_known = trace.run.protocol and trace.run.network
-    if len(closings) or is_known or is_described(trace, *verbs):
+    if len(closings) or is_known or has_verb(trace, *verbs):
         return ""
     return f"{what} (=> {verbs[0]})"

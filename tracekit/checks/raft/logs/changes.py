@@ -36,7 +36,7 @@ def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64]:
 
     # A first start that says nothing about the log begins with an empty one.
     is_first_start = raft.named("raft.init") & ~raft.restart
-    if raft.trace.run.is_described and raft.sections.any(start == 1):
+    if raft.logging.omits_events and raft.sections.any(start == 1):
         firsts = np.flatnonzero(raft.first & isin(raft.process, raft.members))
         first_write = raft.next_event(start >= 1, firsts)
         is_first_start[firsts] |= (first_write < 0) | (start[first_write] == 1)
@@ -58,13 +58,13 @@ def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64]:
     for column, length, out in zip(lists, lengths, entries, strict=True):
         _copy_lists(column, rows, np.minimum(length, counts), begin, out)
 
-    if raft.trace.run.is_described:  # A leader's new entry is of its own term.
+    if raft.logging.is_free_form:  # A leader's new entry is of its own term.
         proposals = np.flatnonzero((raft.named("raft.propose") & raft.leads)[at] & (counts == 1))
         without_term = proposals[entries[0, begin[proposals]] < 0]
         entries[0, begin[without_term]] = raft.term[at[without_term]]
 
     snapshot_term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
-    if raft.trace.run.is_described:  # An installed snapshot may have replaced the whole log.
+    if raft.logging.is_free_form:  # An installed snapshot may have replaced the whole log.
         installs = (snapshot >= 0) & ~raft.named("raft.take_snapshot")
         snapshot_term[installs & (snapshot_term < 0)] = ANY
     keeps_later = raft.named("raft.store")[at]

@@ -39,14 +39,14 @@ class Recording:
         index, term = (cap(raft.numbers(f"raft.last_{what}")) for what in ("index", "term"))
         says, stated_term = (raft.numbers(f"raft.message_{what}") for what in ("index", "log_term"))
         asks &= (index < 0) & (says >= 0)
-        if raft.trace.run.is_described:  # A thread may print a request after the log has changed.
+        if raft.logging.prints_apart:  # A thread may print a request after the log has changed.
             asks[:] = False
         return in_runs(np.where(asks, says, index)), in_runs(np.where(asks, stated_term, term))
 
     @cached_property
     def receipts_unrecorded_from(self) -> Int64:
         """Shape (names,): the position from which a process may have unrecorded entry receipts."""
-        if self.raft.trace.run.is_described:  # Entries have lines of their own.
+        if self.raft.logging.omits_arrivals:  # Entries have lines of their own.
             return np.full(len(self.raft.names), len(self.raft.rows) + 1)
         return np.minimum(
             *(
@@ -94,7 +94,7 @@ class Recording:
         """
         raft = self.raft
         records = raft.records_in_run(lambda view: view.numbers("raft.log_from") >= 1)
-        if raft.trace.run.is_described and records.any():  # Templates apply to all servers.
+        if raft.logging.logs_alike and records.any():
             records = raft.assumed_whole.intact
         return records[raft.process]
 

@@ -15,6 +15,7 @@ from tracekit.checks.raft.groups import has_only_elections
 from tracekit.checks.raft.state import STATE, occurs
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import CheckFunction
+from tracekit.checks.rules.gaps import logging_of
 from tracekit.checks.rules.incomplete import describe_missing
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
@@ -60,7 +61,7 @@ def raft_rule(
         never_recorded = (
             name not in ELECTION_RULES
             and trace.run.may_not_decide(name)
-            and not (trace.run.is_described and trace.run.is_claimed(name))
+            and not (logging_of(trace).has_templates and trace.run.is_claimed(name))
             and has_only_elections(trace)
         )
         return has_events(execution) and not never_recorded

@@ -202,7 +202,7 @@ def leader_quorum(raft: Raft) -> Finding:
         Why.EVENTS_MISSING, "the votes are missing, follow the election, or name no known server"
     )
     has_all_votes = raft.gaps.declared_complete and "raft.vote" in raft.trace.whole
-    if raft.trace.run.is_described and not has_all_votes and (answers == NO).any():
+    if raft.logging.omits_events and not has_all_votes and (answers == NO).any():
         answers = unless(True, answers)
         sentence = "the leader has too few votes, unless some are in lines that are not described"
         why = Statement(Why.EVENTS_MISSING, sentence, excusable=False)

@@ -92,7 +92,7 @@ def _are_by_leader(raft: Raft) -> Bool:
     """Which log changes a server made while it was known to lead."""
     at = raft.logs.changes.at
     are_by_leader = raft.logs.still_leads[at]
-    if raft.trace.run.is_described and len(at):
+    if raft.logging.omits_events and len(at):
         are_by_leader &= raft.described.is_in_term(at) | raft.named("raft.propose")[at]
     return are_by_leader
 
@@ -150,7 +150,7 @@ def truncate_on_conflict(raft: Raft) -> Finding:
 
     answers = answer(has_conflict, known=has_conflict | (same_prefix & logs.kept(removals.at)))
     answers = unless(logs.may_be_unfinished(removals), answers)
-    if raft.trace.run.is_described and len(removals):
+    if raft.logging.omits_arrivals and len(removals):
         answers = np.where(answers == NO, _conflicts_with_leader(raft, removals), answers)
 
     def prove() -> Bool:
@@ -313,7 +313,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
         return _describe_lower_commit(raft, at[case], raft.shown(old[at[case]]))
 
     advice = "record raft.init or raft.restart at every start"
-    if raft.trace.run.is_described:
+    if raft.logging.has_templates:
         advice = "describe such lines with `restart`"
     why = Statement(
         Why.EVENTS_MISSING, f"the commit index fell, but the process may have restarted ({advice})"
@@ -395,7 +395,7 @@ def _doubt_commits_beyond_logs(raft: Raft) -> tuple[Statement, ...]:
     That proves no violation, since the server may have been stopped before it recorded them.
     """
     unfilled = np.flatnonzero(raft.logs.unfilled)
-    if not len(unfilled) or (raft.trace.run.is_described and raft.described.omitted_writes):
+    if not len(unfilled) or (raft.logging.omits_events and raft.described.omitted_writes):
         return ()
     at = int(unfilled[np.argmin(raft.rows[unfilled])])
     last = raft.logs.last_index[at]

@@ -175,7 +175,7 @@ def _ends_with(term: int, index: int) -> str:
 def commit_current_term(raft: Raft) -> Finding:
     """5.4.2: only log entries from the leader's current term are committed by counting replicas."""
     commits = raft.logs.commits
-    if raft.trace.run.is_described:
+    if raft.logging.prints_apart:
         commits = commits[~_are_steps_of_one_commit(raft, commits)]
     commits = commits.by("term")
     entry_term = raft.logs.term_of(commits.entry)
