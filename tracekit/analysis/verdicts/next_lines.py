@@ -7,6 +7,7 @@ from dataclasses import replace
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.trace import Trace
+from tracekit.trace.values.raft_entries import first_terms
 
 LINES = {
     "leader": "a server wins an election: '... {term} => leader'",
@@ -30,6 +31,7 @@ DEEPER_VERBS = {
 }
 """For each guarantee, the verbs of the rules that it rests on, the most telling first."""
 MAX_NAMED = 3
+VERB_OF_FIELD = {"raft.vote": "vote", "raft.commit": "commit"}
 
 
 def advise_next_lines(result: CheckResult, trace: Trace) -> CheckResult:
@@ -48,6 +50,10 @@ def _described_verbs(trace: Trace) -> set[str]:
     lines = {use.line for account in trace.accounts for use in account.templates}
     verbs = {clause.name for line in lines for clause in parse_line(line).clauses}
     verbs |= {name.removeprefix("raft.").removeprefix("become_") for name in trace.names}
-    if "raft.vote" in trace:
-        verbs.add("vote")
+    verbs |= {verb for field, verb in VERB_OF_FIELD.items() if field in trace}
+    terms = trace.get("raft.term")
+    if terms is not None and (terms.filled & trace.named("raft.store")).any():
+        verbs.add("propose")  # A leader's entries are told from the others by that term.
+    if ((first_terms(trace) >= 0) & trace.named("raft.state")).any():
+        verbs.update(("leader", "propose", "entry", "truncate"))  # The lines have whole states.
     return {verb.replace("_", "-") for verb in verbs}

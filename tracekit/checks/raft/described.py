@@ -117,7 +117,10 @@ class DescribedLogs:
         """Which writes add an entry of the term that their server leads."""
         raft = self.raft
         at = self._writes.at
-        is_of_own_term = raft.leads[at] & (self.logs.last_term[at] == raft.term[at])
+        writes = self.logs.writes
+        has_own_term = self.logs.last_term[at] == raft.term[at]
+        has_own_term |= isin(at, writes.at[writes.term == raft.term[writes.at]])
+        is_of_own_term = raft.leads[at] & has_own_term
         is_by_creator: Bool = raft.named("raft.propose")[at] | is_of_own_term
         return is_by_creator
 

@@ -1,8 +1,8 @@
 """Every server's log after every event.
 
-Each module builds on those before it: `recording` says what is recorded, `changes` reads it, `tree`
-rebuilds the logs, `trust` says where they are right, `commits` finds their committed parts, and
-`replicas` finds who held a committed entry.
+Each module builds on those before it: `recording` says what is recorded, `entry_terms` fills in
+terms, `changes` reads the changes, `tree` rebuilds the logs, `trust` says where they are right,
+`commits` finds their committed parts, and `replicas` finds who held a committed entry.
 """
 
 from tracekit.checks.raft.logs.commits import Commits, Committed, Logs

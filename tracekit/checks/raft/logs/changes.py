@@ -5,7 +5,9 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin
+from tracekit.checks.raft.logs.entry_terms import Writes, has_unclear_repeats, with_terms
 from tracekit.checks.raft.logs.recording import MAX_INDEX, Recording, cap
+from tracekit.checks.raft.state import ServerStates
 from tracekit.kernels.replication.raft import (
     ANY,
     IN_SNAPSHOT,
@@ -13,11 +15,11 @@ from tracekit.kernels.replication.raft import (
 from tracekit.trace.columns import Column, ListColumn
 
 
-def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64]:
+def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64, Writes]:
     """Reads the log changes in the form that ``log_tree`` in ``kernels/replication/raft.py`` takes.
 
-    Returns their positions, the changes, the entries written, and the configuration code of
-    each entry.
+    Returns their positions, the changes, the entries written, the configuration code of each
+    entry, and the events that store a single entry.
     """
     raft = recording.raft
     start = cap(raft.numbers("raft.log_from"))
@@ -63,6 +65,9 @@ def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64]:
         without_term = proposals[entries[0, begin[proposals]] < 0]
         entries[0, begin[without_term]] = raft.term[at[without_term]]
 
+    is_single = raft.named("raft.propose", "raft.store")[at] & (counts == 1)
+    writes = _fill_in_terms(raft, at[is_single], start, entries, begin[is_single])
+
     snapshot_term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
     if raft.logging.is_free_form:  # An installed snapshot may have replaced the whole log.
         installs = (snapshot >= 0) & ~raft.named("raft.take_snapshot")
@@ -90,7 +95,23 @@ def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64]:
     ]
     terms_and_digests = entries[:2].T.copy()
     configurations = entries[2]
-    return at, np.stack(changes, axis=1), terms_and_digests, configurations
+    return at, np.stack(changes, axis=1), terms_and_digests, configurations, writes
+
+
+def _fill_in_terms(
+    raft: ServerStates, at: Int64, start: Int64, entries: Int64, column: Int64
+) -> Writes:
+    """Returns the writes of single entries, and adds their inferred terms to `entries`.
+
+    column: where each write's entry is in `entries`.
+    """
+    term, command = entries[:2, column]
+    writes = Writes(at, raft.sections.of(at), raft.process[at], start[at], term, command)
+    if (term >= 0).all():
+        return writes
+    writes = with_terms(raft, writes)
+    entries[0, column] = np.where(has_unclear_repeats(writes), term, writes.term)
+    return writes
 
 
 def _new_ends(recording: Recording, changed: Bool) -> tuple[Int64, Int64]:

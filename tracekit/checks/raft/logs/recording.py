@@ -33,6 +33,16 @@ class Recording:
         return np.minimum(*self.ends) >= 0
 
     @cached_property
+    def prints_log(self) -> Bool:
+        """Which events are lines that list their server's whole log, whatever it held before."""
+        raft = self.raft
+        if not raft.logging.is_free_form:
+            return np.zeros(len(raft.rows), np.bool_)
+        lists_all = (raft.numbers("raft.log_from") == 1) & raft.present("raft.entry_terms")
+        prints_log: Bool = lists_all & ~raft.named("raft.store", "raft.propose")
+        return prints_log
+
+    @cached_property
     def _ends(self) -> tuple[Int64 | Packed, Int64 | Packed]:
         raft = self.raft
         asks = raft.named("raft.request_vote", "raft.pre_vote") & raft.kind(Kind.SEND)

@@ -116,6 +116,7 @@ class EntryTree:
     spans: each change in the form that the kernel reads.
     configurations: for each listed entry, the code of its raft.entry_configurations; -1 if it has
         none.
+    writes: the events that store a single entry. Some have a term that their node lacks.
     log: by position, the last entry of the log; 0 if it is empty.
     floor: by position, the first index of the log that is recorded.
     """
@@ -127,7 +128,7 @@ class EntryTree:
         self.raft = raft
         self.recording = Recording(raft)
         self.loops = kernels("replication.raft", work=raft.sections.work)
-        at, self.spans, entries, self.configurations = read_changes(self.recording)
+        at, self.spans, entries, self.configurations, self.writes = read_changes(self.recording)
         self.nodes, states = self._build_tree(at, self.spans, entries)
         self._indexes = concat(self.nodes[:, DEPTH], -1).astype(raft.narrow)
         self._terms = concat(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
@@ -218,7 +219,7 @@ class EntryTree:
         command = self.nodes[:, DIGEST]
         inner = self.spans[self.nodes[entry, CHANGE], LOG_FROM] < index[entry]
         at = self.writer(entry)
-        return Entries(
+        in_tree = Entries(
             at=at,
             group=self.raft.sections.of(at),
             entry=entry,
@@ -227,6 +228,24 @@ class EntryTree:
             command=command[entry],
             previous_term=previous_term[entry],
             inner=inner,
+        )
+        return in_tree + self._entries_beside_tree if len(self.writes) else in_tree
+
+    @property
+    def _entries_beside_tree(self) -> Entries:
+        """The entries whose term is known, although their server's log is rebuilt without it."""
+        entry = self.entries(self.writes.at, self.writes.index)
+        is_beside = (entry > 0) & (self.term_of(entry) < 0) & (self.writes.term >= 0)
+        writes = self.writes[is_beside]
+        return Entries(
+            at=writes.at,
+            group=writes.group,
+            entry=entry[is_beside],
+            index=writes.index,
+            term=writes.term,
+            command=writes.command,
+            previous_term=np.full(len(writes), -1),
+            inner=np.zeros(len(writes), np.bool_),
         )
 
     # Building the tree

@@ -187,7 +187,8 @@ class TrustedLogs(EntryTree):
     def unfilled(self) -> Bool:
         """Where a fully recorded server commits entries that its log lacks, then and ever after."""
         raft = self.raft
-        unfilled = self._overshoots & (raft.flags(OBSERVED) | raft.gaps.declared_complete)
+        shows_log = raft.flags(OBSERVED) | self.recording.prints_log
+        unfilled = self._overshoots & (shows_log | raft.gaps.declared_complete)
         if not unfilled.any():
             return unfilled
 
@@ -218,7 +219,7 @@ class TrustedLogs(EntryTree):
             ~self.unfilled | raft.leads | ~shows_log[raft.process]
         )
         if not raft.sections.any(blames_recording) and not raft.trace.has_other_parts:
-            begins |= self.unfilled
+            begins |= self.unfilled & ~self.recording.prints_log
         ends = (self.log != raft.before(self.log)) | (raft.commit != raft.before(raft.commit))
         return raft.carry_forward(begins.astype(np.int8), ends) > 0
 
@@ -230,7 +231,7 @@ class TrustedLogs(EntryTree):
     @property
     def ahead(self) -> Bool:
         """Where a commit shows that the log has more entries than are recorded so far."""
-        return self._overshoots & ~self.is_premature
+        return self._overshoots & ~self.is_premature & ~self.recording.prints_log
 
     @cached_property
     def lag(self) -> bool:

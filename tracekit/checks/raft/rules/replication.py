@@ -61,6 +61,13 @@ def leader_append_only(raft: Raft) -> Finding:
     removed_term = logs.term_of(logs.entries(rewrites.at - 1, rewrites.replaced))
     of_own_term = removed_term == raft.term[rewrites.at]
 
+    states_term = raft.present(TERM)
+    shows_both_logs = (
+        logs.recording.prints_log[rewrites.at - 1] & logs.recording.prints_log[rewrites.at]
+    )
+    shows_both_logs &= states_term[rewrites.at - 1]
+    is_certain = (of_own_term | shows_both_logs) & states_term[rewrites.at]
+
     may_omit_entries = raft.sections.having(changes.at[~raft.flags(OBSERVED)[changes.at]])
     lists_entries = raft.sections.having(changes.at[changes.listed > 0])
     reasons: tuple[Statement, ...] = ()
@@ -74,14 +81,15 @@ def leader_append_only(raft: Raft) -> Finding:
         return _describe_rewrite(raft, int(rewrites.at[case]), int(rewrites.replaced[case]))
 
     def prove() -> Bool:
-        return raft.described.survives(rewrites.replaced, removed_term, raft.term[rewrites.at])
+        survives = raft.described.survives(rewrites.replaced, removed_term, raft.term[rewrites.at])
+        return survives | is_certain
 
     finding = every(
         rewrites,
         answer(False, known=of_own_term | logs.kept(rewrites.at)),
         describe,
         OTHER_CHANGES,
-        certain=of_own_term & raft.present(TERM)[rewrites.at],
+        certain=is_certain,
         examined=int(changes.listed.sum()),
         reasons=reasons,
     )
@@ -103,7 +111,7 @@ def _describe_rewrite(raft: Raft, at: int, index: int) -> Violation:
     entry, old, new = raft.logs.rewritten(at, index)
     if new:
         did = f"replaced {old} in"
-        label = f"replaces it with {new}"
+        label = f"replaces it with {new}" if new != old else "replaces its command"
     else:
         did = f"removed {old} from"
         label = "removes it"
@@ -238,7 +246,7 @@ def log_matching(raft: Raft) -> Finding:
     describe = partial(_describe_mismatch, raft)
 
     # By induction, logs agree in all preceding entries if each entry has only one predecessor.
-    reasons = without_commands(entries.command, "raft.entry_digests")
+    reasons = _without_terms(raft) or without_commands(entries.command, "raft.entry_digests")
     finding = one(
         "command", "previous_term", per=same_entry, of=entries, describe=describe, reasons=reasons
     )
@@ -256,6 +264,19 @@ def log_matching(raft: Raft) -> Finding:
     has_several_logs = raft.sections.agree(logs_per_group > 1)
     examined = finding.examined if has_several_logs or len(finding.broken) else 0
     return raft.keep_proven(replace(finding, certain=certain_mismatches, examined=examined))
+
+
+def _without_terms(raft: Raft) -> tuple[Statement, ...]:
+    """A reason if some stored entries cannot be compared, because their terms are not known."""
+    writes = raft.logs.writes
+    unknown = raft.in_file_order(writes[writes.term < 0])
+    if not raft.sections.any(unknown.at):
+        return ()
+    sentence = (
+        f"the term of {count(len(unknown), 'stored entry')} is not known "
+        f"(first: {raft.place(int(unknown.at[0]))}); give it as `entry_term`"
+    )
+    return (Statement(Why.FIELD_MISSING, sentence),)
 
 
 def _describe_mismatch(raft: Raft, entries: Entries) -> Violation:
@@ -373,6 +394,8 @@ def commit_stability(raft: Raft) -> Finding:
         committed_at = raft.carry_forward(np.arange(len(raft.rows)), raft.present(COMMIT))
         leader = raft.described.acting_leader(committed_at[losses.at - 1])
         was_committed = raft.described.survives(losses.replaced, old_term, leader)
+        prints_log = logs.recording.prints_log
+        was_committed |= prints_log[losses.at - 1] & prints_log[losses.at]
         proven: Bool = is_cut | (is_overwritten & was_committed)
         return proven
 

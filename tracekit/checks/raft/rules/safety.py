@@ -41,12 +41,14 @@ from tracekit.base.words import both, listed
 from tracekit.checks.raft.commands import Commands, applied_commands, doubt_misplaced_commands
 from tracekit.checks.raft.damage import damage_of
 from tracekit.checks.raft.logs import SHORT, Commits, Committed
+from tracekit.checks.raft.lost_entries import find_lost_entries
 from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.rules.common import (
     COMMIT,
     ENTRIES,
     LOG,
     ROLE,
+    TERM,
     VOTE,
     raft_rule,
     without_commands,
@@ -59,6 +61,8 @@ from tracekit.checks.rules.facts import first_difference
 from tracekit.checks.rules.fields import is_recorded, missing_fields
 from tracekit.checks.rules.rule import Finding, every, one, together
 from tracekit.results import Violation
+
+BY_NEW_ENTRIES = "the first entry of each term against the commits of lower terms"
 
 
 @raft_rule(
@@ -266,6 +270,19 @@ def leader_completeness(raft: Raft) -> Finding:
     """5.4: if an entry is committed in a term, it is present in the logs of the leaders of all
     higher terms.
     """
+    finding = _compare_logs_of_leaders(raft)
+    is_decided = finding.examined and not len(finding.undecided) and not finding.reasons
+    if len(finding.broken) or (is_decided and not raft.logging.omits_events):
+        return finding
+    lost = find_lost_entries(raft)
+    if len(lost.broken):
+        return replace(lost, examined=max(finding.examined, lost.examined), method=BY_NEW_ENTRIES)
+    if finding.suspected:
+        return finding
+    return replace(finding, reasons=(*lost.reasons, *finding.reasons), suspected=lost.suspected)
+
+
+def _compare_logs_of_leaders(raft: Raft) -> Finding:
     logs = raft.logs
     sections = raft.sections
     leaders = raft.leaders.by("group", "term")
@@ -308,7 +325,11 @@ def leader_completeness(raft: Raft) -> Finding:
             (own_entry == SHORT) | (logs.term_of(own_entry) == last_term) | (last_term < term)
         )
         proven: Bool = is_committed & is_lacking & described.ends_as_rebuilt(leaders.at)
-        return proven
+
+        prints_log = logs.recording.prints_log
+        shown = committed[(prints_log & raft.present(TERM))[committed.at]]
+        lacks_shown = logs.first_missing(leaders, shown)[0] > 0
+        return proven | (lacks_shown & prints_log[leaders.at] & (not logs.lag))
 
     finding = every(leaders, answers, describe, why, reasons=reasons, rests_on=logs.rests_on)
     return raft.keep_proven(finding, prove)
@@ -421,7 +442,15 @@ def _compare_entries(raft: Raft, by_applied: bool) -> Finding:
         commands = Commands(entries.at, raft.process[entries.at], entries.index, entries.command)
         is_applied = commands.among(applied_commands(raft), "process", "index", "command")
         by_index = entries[is_applied].per("group", "index")
-        return by_index.where(by_index.differ("command"))
+        conflicts = by_index.where(by_index.differ("command"))
+        if len(conflicts) or raft.logs.lag:
+            return conflicts
+
+        # Nor was one that the same line shows, or that a leader commits in the term that made it.
+        is_own = raft.leads[entries.at] & (entries.term == raft.numbers(TERM)[entries.at])
+        is_shown = raft.logs.recording.prints_log[entries.at]
+        by_index = entries[is_own | is_shown].per("group", "index")
+        return by_index.where(by_index.differ("term", "command"))
 
     return raft.keep_proven(replace(finding, certain=confirmed))
 

@@ -9,6 +9,7 @@ from functools import partial
 
 import numpy as np
 
+from tracekit.base.arrays import Bool
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import from_arrow
@@ -29,12 +30,21 @@ def declare_first_index(trace: Trace) -> Trace:
     if index is None or index.texts is not None:
         return trace
     term = first_terms(trace)
-    is_real = (term > 0) | ((term < 0) & trace.named("raft.propose"))
+    is_new = trace.named("raft.propose") | (trace.named("raft.store") & _is_after_term_zero(trace))
+    is_real = (term > 0) | ((term < 0) & is_new)
     rows = np.flatnonzero(is_real & index.filled & (index.array >= 0))
     _, firsts = np.unique(trace.process[rows], return_index=True)
     if not (index.array[rows[firsts]] == 0).any():
         return trace
     return replace(trace, run=replace(trace.run, other={**trace.run.other, COUNTS_FROM_ZERO: True}))
+
+
+def _is_after_term_zero(trace: Trace) -> Bool:
+    """Which rows state that their server has entered a term."""
+    term = trace.get("raft.term")
+    if term is None or term.texts is not None:
+        return np.zeros(len(trace), np.bool_)
+    return term.filled & (term.array > 0)
 
 
 def doubt_votes_for_zero(trace: Trace, processes: Collection[str]) -> Trace:
