@@ -7,15 +7,21 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from itertools import groupby
+from itertools import groupby, pairwise
 from typing import NamedTuple
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import State
 from tracekit.analysis.verdicts.strength import OperationCount
 from tracekit.base.statements import facts_of
-from tracekit.base.words import count
+from tracekit.base.words import count, listed
 from tracekit.checks.consistency.ladder import FAMILIES, implied
+from tracekit.report.coverage import (
+    RAFT_PROPERTIES,
+    held_raft_properties,
+    held_snapshot_parts,
+    uncovered_raft_properties,
+)
 from tracekit.report.measurements import examined
 from tracekit.results import CUT_UNCHECKED, CheckResult, Verdict
 
@@ -34,6 +40,7 @@ CHECK_NAMES = {
     "snapshot.chandy-lamport": "Chandy-Lamport snapshots", "snapshot.lai-yang": "Lai-Yang snapshots",
     "snapshot.consistent": "consistent snapshots",
 }  # fmt: skip
+TOTALS = "snapshot totals"
 BACKGROUND = ("clock", "channel")
 """Families that nearly every run has. They are named last."""
 PROGRESS_RULE = "The run does not get stuck, and no process dies for good."
@@ -42,16 +49,16 @@ NAMED_MONITORS = 4
 TELLING_UNITS = ("operations", "keys", "transactions", "elections", "commits")
 
 
-def verdict_line(result: RunResult, *, with_sizes: bool = False) -> str:
+def verdict_line(result: RunResult, *, with_sizes: bool = False, in_full: bool = False) -> str:
     """The `tally`, or for a pass what holds and how strong that is.
 
-    with_sizes: also say how much was examined.
+    with_sizes, in_full: see `what_holds`.
     """
     if result.ids and not result.required:
         return "nothing was checked; add a rule, as in --rule 'STEP at most once'"
     if result.verdict is not Verdict.HOLDS:
         return tally(result.required)
-    held = name_held(result, with_sizes=with_sizes)
+    held = name_held(result, with_sizes=with_sizes, in_full=in_full)
     if stuck := about_stall(result):
         held += f", but {stuck}"
     return "; ".join([held, *about_operations(result.operation_count)])
@@ -72,10 +79,10 @@ def warn_of_stall(result: RunResult) -> str:
     return about_stall(result)
 
 
-def name_held(result: RunResult, *, with_sizes: bool) -> str:
+def name_held(result: RunResult, *, with_sizes: bool, in_full: bool = False) -> str:
     """Names the required checks that hold, whatever the verdict is."""
     held = [check for check in result.required if check.verdict is Verdict.HOLDS]
-    return what_holds(held, _count_unchecked(result), with_sizes=with_sizes)
+    return what_holds(held, _count_unchecked(result), with_sizes=with_sizes, in_full=in_full)
 
 
 def caveats(result: RunResult) -> str:
@@ -84,8 +91,10 @@ def caveats(result: RunResult) -> str:
     It may be empty.
     """
     unchecked = _count_unchecked(result)
-    partial = [f"{_rules(number, family)} not checked" for family, number in unchecked.items()]
-    phrases = [about_stall(result), *partial, *about_operations(result.operation_count)]
+    partial = {family: f"{_rules(n, family)} not checked" for family, n in unchecked.items()}
+    if properties := [name for name, _ in uncovered_raft_properties(result)]:
+        partial["raft"] += f", including {listed(properties)}"
+    phrases = [about_stall(result), *partial.values(), *about_operations(result.operation_count)]
     return "; ".join(filter(None, phrases))
 
 
@@ -134,7 +143,7 @@ def about_operations(operations: OperationCount | None) -> list[str]:
 def tally(required: Sequence[CheckResult]) -> str:
     """Sums up the checks in one phrase.
 
-    Examples are ``linearizable, 17 Raft rules, vector clocks`` and ``1 of 15 required checks
+    Examples are ``linearizable, 4 Paxos rules, vector clocks`` and ``1 of 15 required checks
     violated, 1 unknown``.
     """
     judged = [check for check in required if check.verdict is not Verdict.NOT_APPLICABLE]
@@ -156,13 +165,15 @@ def what_holds(
     unchecked: Mapping[str, int] | None = None,
     *,
     with_sizes: bool = False,
+    in_full: bool = False,
 ) -> str:
     """Names the checks briefly.
 
     The strongest consistency models come first, then each protocol's rules, and then clocks.
 
-    unchecked: by family, the number in ``3 Raft rules (14 other rules not checked)``.
-    with_sizes: add how much was examined: ``17 Raft rules (7 elections, 1,747 commits)``.
+    unchecked: by family, the number in ``3 Paxos rules (2 other rules not checked)``.
+    with_sizes: add how much was examined: ``linearizable (10 operations, 3 keys)``.
+    in_full: name Raft's safety properties instead of counting them.
     """
     checks = {check.check: check for check in held}
     strongest = [name for name in checks if not any(name in implied(other) for other in checks)]
@@ -175,6 +186,10 @@ def what_holds(
         members = list(group)
         if family in FAMILIES:
             own = [_name_model(checks[name]) for name in members]
+        elif family == "raft" and (properties := held_raft_properties(held)):
+            own = [name_raft(properties, members, in_full)]
+        elif family == "snapshot":
+            own = [_name_snapshots([checks[name] for name in members])]
         elif (
             len(members) == 1
             or family in (*BACKGROUND, "rule")
@@ -190,7 +205,39 @@ def what_holds(
         if size and not (phrases and family in BACKGROUND):
             own[-1] += f" ({size})"
         phrases += own
-    return ", ".join(phrases)
+    return _join(phrases)
+
+
+def _join(phrases: Sequence[str]) -> str:
+    """Joins phrases with commas, but sets off with semicolons one that is a list itself."""
+    text = "".join(phrases[:1])
+    for previous, phrase in pairwise(phrases):
+        is_list = ": " in previous or ": " in phrase
+        text += f"; {phrase}" if is_list else f", {phrase}"
+    return text
+
+
+def name_raft(properties: Sequence[str], rules: Sequence[str], in_full: bool) -> str:
+    """Names the safety properties that hold, or counts them, and counts the other `rules`."""
+    further = sum(rule not in RAFT_PROPERTIES for rule in rules)
+    if in_full:
+        names = f"Raft: {', '.join(properties)}"
+        return f"{names}, and {count(further, 'further rule')}" if further else names
+    total = len(RAFT_PROPERTIES)
+    names = f"Raft's {total} safety properties"
+    if len(properties) < total:
+        names = f"{len(properties)} of {names}"
+    return f"{names} and {count(further, 'further rule')}" if further else names
+
+
+def _name_snapshots(checks: Sequence[CheckResult]) -> str:
+    """``Chandy-Lamport snapshots: the cut and the total``. An algorithm gives the name."""
+    first = min(checks, key=lambda check: check.check == "snapshot.consistent")
+    name = _name_check(first)
+    parts = held_snapshot_parts(checks)
+    if first.check == "snapshot.chandy-lamport":
+        parts.insert(0, "the markers")
+    return f"{name}: {listed(parts)}" if parts and name != TOTALS else name
 
 
 class CheckedPart(NamedTuple):
@@ -209,7 +256,7 @@ def checked_part(check: CheckResult) -> CheckedPart | None:
         return None
     if not check.examined.get("cuts"):
         rule = "The recorded states and channels of each snapshot add up to the total."
-        return CheckedPart("snapshot totals", rule)
+        return CheckedPart(TOTALS, rule)
     if not check.examined.get("totals"):
         rule = "The recorded states of each snapshot form a consistent cut."
         return CheckedPart(CHECK_NAMES[check.check], rule)

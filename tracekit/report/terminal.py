@@ -15,6 +15,7 @@ from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.statements import facts_of
 from tracekit.base.words import clean, count, listed, wrapped
 from tracekit.report.accounts import assumptions_block
+from tracekit.report.coverage import describe_uncovered
 from tracekit.report.finding import (
     LABEL,
     Style,
@@ -243,8 +244,7 @@ def _finding_blocks(
 
     blocks = []
     if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
-        line = verdict_line(result, with_sizes=True)
-        blocks.append(verdict_block(result.verdict, line, style, width))
+        blocks.append(_verdict_lines(result, style, width, with_sizes=True))
     unsafe = [check for check in violated if check.check != PROGRESS]
     blocks += _violated_blocks(unsafe, style, width, verbose, brief)
     blocks += _unknown_blocks(unknown, style, width)
@@ -254,6 +254,13 @@ def _finding_blocks(
         _outage_block(result, style, width, is_aside),
     ]
     return [*blocks, "\n".join(filter(None, progress))]
+
+
+def _verdict_lines(result: RunResult, style: Style, width: int, *, with_sizes: bool) -> str:
+    """The verdict, and below a pass what it does not cover."""
+    line = verdict_line(result, with_sizes=with_sizes, in_full=True)
+    uncovered = labelled_block("", describe_uncovered(result), width)
+    return f"{verdict_block(result.verdict, line, style, width)}\n{uncovered}".rstrip()
 
 
 def _ids_block(result: RunResult, width: int, verbose: bool) -> str:
@@ -306,7 +313,7 @@ def _shortest_healthy(
     if len(full.splitlines()) <= HEALTHY_LINES or not about_operations(result.operation_count):
         return full
     # What became of the operations says more than the sizes do.
-    without_sizes = verdict_block(result.verdict, verdict_line(result), style, width)
+    without_sizes = _verdict_lines(result, style, width, with_sizes=False)
     short = _healthy(result, [blocks[0], without_sizes, *blocks[2:]], closing, width)
     return short if len(short.splitlines()) <= HEALTHY_LINES else full
 

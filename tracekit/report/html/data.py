@@ -27,6 +27,7 @@ from tracekit.order.messages.matching import Origin
 from tracekit.order.spans import find_instances
 from tracekit.registry import find_check
 from tracekit.report.accounts import describe_accounts, describe_totals
+from tracekit.report.coverage import describe_uncovered
 from tracekit.report.headline import verdict_line, warn_of_stall
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
@@ -393,6 +394,11 @@ class Report:
     def ladder(self) -> list[list[Article]]:
         """The consistency models that were checked, in columns from strong to weak."""
         return overview.ladder(self.articles)
+
+    @property
+    def uncovered(self) -> list[str]:
+        """What a pass leaves out of Raft's properties or of a snapshot, and why."""
+        return describe_uncovered(self.result)
 
     @property
     def checked(self) -> list[overview.Checked]:

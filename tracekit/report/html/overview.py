@@ -13,7 +13,8 @@ from tracekit.base import shell
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, IMPLIES, RELATED, implied
-from tracekit.report.headline import BACKGROUND, what_holds
+from tracekit.report.coverage import held_raft_properties
+from tracekit.report.headline import BACKGROUND, name_raft, what_holds
 from tracekit.report.html.article import Article
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.accounts import DRAFTED
@@ -27,7 +28,7 @@ LIST_FIELDS = "tracekit explain mapping, which lists the fields that checks need
 
 @immutable_value
 class Checked:
-    """Required checks that hold and belong together, such as ``14 Raft rules``."""
+    """Required checks that hold and belong together, such as ``4 Paxos rules``."""
 
     title: str
     articles: tuple[Article, ...]
@@ -55,10 +56,15 @@ def checked(held: Sequence[Article]) -> list[Checked]:
                 name if family in FAMILIES else family,
             )
             groups.setdefault(key, []).append(article)
-    return [
-        Checked(what_holds([a.check for a in groups[key]]), tuple(groups[key]))
-        for key in sorted(groups)
-    ]
+    return [Checked(_title(groups[key], held), tuple(groups[key])) for key in sorted(groups)]
+
+
+def _title(group: Sequence[Article], held: Sequence[Article]) -> str:
+    checks = [article.check for article in group]
+    properties = held_raft_properties([article.check for article in held])
+    if checks[0].check.startswith("raft.") and properties:
+        return name_raft(properties, [check.check for check in checks], in_full=True)
+    return what_holds(checks)
 
 
 def ladder(articles: Sequence[Article]) -> list[list[Article]]:
