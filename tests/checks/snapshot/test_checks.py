@@ -52,7 +52,8 @@ def test_messages_are_counted_only_if_every_channel_lists_them() -> None:
 def test_a_correct_snapshot_holds_and_has_a_certificate() -> None:
     result = judge(right())
     assert result.verdict is Verdict.HOLDS
-    assert result.examined == {"snapshots": 1, "recorded states": 2, "channel states": 2}
+    parts = {"snapshots": 1, "recorded states": 2, "channel states": 2}
+    assert result.examined == {**parts, "cuts": 1, "totals": 0}
     assert result.facts["messages recorded in channels"] == 1
     (proof,) = result.certificate
     assert proof == {

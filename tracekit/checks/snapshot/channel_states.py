@@ -45,6 +45,11 @@ from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Pairs
 from tracekit.checks.snapshot.violations import forbid
 
+MAY_USE_OTHER_NAMES = Statement(
+    Why.AMBIGUOUS, "the channel's state may list messages by other names (snapshot.item)"
+)
+MAY_LACK_MESSAGE = Statement(Why.EVENTS_MISSING, "a message that was not recorded may explain it")
+
 
 def with_listed_messages(s: Snapshots, c: Channels) -> Channels:
     """The channels whose recorded state lists its messages."""
@@ -91,10 +96,70 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
             "receiver_recorded went_on marker_received channel_recorded",
             broken,
             doubt=doubt,
-            why=Statement(Why.EVENTS_MISSING, "a message that was not recorded may explain it"),
+            why=MAY_LACK_MESSAGE,
             certain=False,
             amounts={"recorded": recorded, "arrived": arrived},
         )
+
+
+class Differences:
+    """How the lists of some channel states differ from the messages that were in the channels.
+
+    Attributes
+    ----------
+    omitted: the messages that a state lacks.
+    has_phantom: which states list a message that was not in the channel.
+    has_unknown_name: which of those list a name that no recorded message has.
+    may_use_other_names: where the difference may be only one of naming.
+    is_reordered: which states list the right messages in another order.
+    """
+
+    def __init__(self, s: Snapshots, c: Channels, in_transit: Pairs) -> None:
+        # One row for each message that was in transit, then one for each that a state lists.
+        actual_channel, message = in_transit
+        actual_names = s.names_of(s.computation[message])
+        listed_channel = np.repeat(np.arange(len(c)), np.maximum(s.sizes(c.channel_recorded), 0))
+        listed_names = s.listed_names(c.channel_recorded)
+        channel = concat(actual_channel, listed_channel)
+        names = pa.concat_arrays([actual_names, listed_names])
+        name_code = pc.fill_null(names.dictionary_encode().indices, -1).to_numpy().astype(np.int64)
+        is_actual = np.arange(len(names)) < len(actual_names)
+
+        def channels_with(rows: Bool | Int64) -> Bool:
+            return isin(np.arange(len(c)), channel[rows])
+
+        # Names may repeat, so compare how often each occurs in a channel.
+        key = factorize(channel * (len(names) + 1) + name_code)[1]
+        times_actual = np.bincount(key[is_actual], minlength=len(names))
+        times_listed = np.bincount(key[~is_actual], minlength=len(names))
+        shortfall = (times_actual - times_listed)[key]
+        is_omitted = is_actual & (shortfall > 0)
+        is_phantom = ~is_actual & (shortfall < 0)
+        self.omitted: Pairs = channel[is_omitted], message[is_omitted[: len(message)]]
+        self.has_phantom = channels_with(is_phantom)
+        self._phantoms = names.filter(pa.array(is_phantom))
+        self._phantom_channel = channel[is_phantom]
+
+        # A mismatch may be only one of naming: an omitted message has no name, or the state lists a
+        # name that no recorded message has.
+        is_nameless = concat(~s.has_name(s.computation[message]), np.full(len(listed_names), False))
+        is_unknown = is_phantom.copy()
+        is_unknown[is_phantom] = ~s.is_known_name(self._phantoms)
+        self.has_unknown_name = channels_with(is_unknown)
+        self.may_use_other_names = channels_with(is_omitted & is_nameless)
+        if is_unknown.any():
+            self.may_use_other_names |= self.has_unknown_name & ~s.lists_names[c.receiver]
+
+        # Where both sides have the same messages, their rows pair up one by one.
+        same_messages = ~channels_with(is_omitted | is_phantom)[channel]
+        actual = np.flatnonzero(same_messages & is_actual)
+        listed = np.flatnonzero(same_messages & ~is_actual)
+        self.is_reordered = channels_with(actual[name_code[actual] != name_code[listed]])
+
+    def phantom_names(self, number: int) -> list[str]:
+        """Returns the names that one channel's state lists wrongly."""
+        phantoms = self._phantoms.filter(pa.array(self._phantom_channel == number))
+        return list(phantoms.unique().to_pylist())
 
 
 def compare_channel_states(
@@ -106,40 +171,7 @@ def compare_channel_states(
     definition: a sentence that says which messages those are.
     reordered: the summary of a wrong order, if order matters.
     """
-    # One row for each message that was in transit, then one for each that a channel's state lists.
-    actual_channel, message = in_transit
-    actual_names = s.names_of(s.computation[message])
-    listed_channel = np.repeat(np.arange(len(c)), s.sizes(c.channel_recorded))
-    listed_names = s.listed_names(c.channel_recorded)
-    channel = concat(actual_channel, listed_channel)
-    names = pa.concat_arrays([actual_names, listed_names])
-    name_code = pc.fill_null(names.dictionary_encode().indices, -1).to_numpy().astype(np.int64)
-    is_actual = np.arange(len(names)) < len(actual_names)
-
-    # Names may repeat, so compare how often each occurs in a channel.
-    key = factorize(channel * (len(names) + 1) + name_code)[1]
-    times_actual = np.bincount(key[is_actual], minlength=len(names))
-    times_listed = np.bincount(key[~is_actual], minlength=len(names))
-    shortfall = (times_actual - times_listed)[key]
-    is_omitted = is_actual & (shortfall > 0)
-    is_phantom = ~is_actual & (shortfall < 0)
-
-    def channels_with(rows: Bool | Int64) -> Bool:
-        return isin(np.arange(len(c)), channel[rows])
-
-    def phantom_names(number: int) -> list[str]:
-        phantoms = names.filter(pa.array(is_phantom & (channel == number)))
-        return list(phantoms.unique().to_pylist())
-
-    # A mismatch may be only one of naming: an omitted message has no name, or the state lists a
-    # name that no recorded message has.
-    is_nameless = concat(~s.has_name(s.computation[message]), np.full(len(listed_names), False))
-    has_unknown_name = is_phantom.copy()
-    has_unknown_name[is_phantom] = ~s.is_known_name(names.filter(pa.array(is_phantom)))
-    may_use_other_names = channels_with(is_omitted & is_nameless)
-    if has_unknown_name.any():
-        may_use_other_names |= channels_with(has_unknown_name) & ~s.lists_names[c.receiver]
-
+    differences = Differences(s, c, in_transit)
     witness = "sent receiver_recorded received marker_received channel_recorded"
     yield forbid(
         s,
@@ -147,12 +179,10 @@ def compare_channel_states(
         "message-missing-in-channel",
         "{q} left {messages} out of the channel from {p} for snapshot {s}. " + definition,
         witness,
-        (channel[is_omitted], message[is_omitted[: len(message)]]),
-        doubt=may_use_other_names,
+        differences.omitted,
+        doubt=differences.may_use_other_names,
         by_loss=True,
-        why=Statement(
-            Why.AMBIGUOUS, "the channel's state may list messages by other names (snapshot.item)"
-        ),
+        why=MAY_USE_OTHER_NAMES,
     )
     yield forbid(
         s,
@@ -161,17 +191,13 @@ def compare_channel_states(
         "{q} recorded {messages} in the channel from {p} for snapshot {s}, "
         "but {they_were} not in that channel. " + definition,
         witness,
-        channels_with(is_phantom),
+        differences.has_phantom,
         certain=False,
-        names=phantom_names,
-        doubt=may_use_other_names | ~s.whole(c),
-        why=Statement(Why.EVENTS_MISSING, "a message that was not recorded may explain it"),
+        names=differences.phantom_names,
+        doubt=differences.may_use_other_names | ~s.whole(c),
+        why=MAY_LACK_MESSAGE,
     )
 
     if reordered:
-        # Where both sides have the same messages, their rows pair up one by one.
-        same_messages = ~channels_with(is_omitted | is_phantom)[channel]
-        actual = np.flatnonzero(same_messages & is_actual)
-        listed = np.flatnonzero(same_messages & ~is_actual)
-        broken = channels_with(actual[name_code[actual] != name_code[listed]])
+        broken = differences.is_reordered
         yield forbid(s, c, "channel-out-of-order", reordered, witness, broken, names=s.names_in(c))

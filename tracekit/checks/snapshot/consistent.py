@@ -7,19 +7,20 @@ and B start with 100 each::
     A: records 100, then sends 10 to B
     B: receives the 10, then records 110
 
-Two tests catch this, and each is used if the log supports it:
+There are three tests, and each is used if the log supports it:
 
 - The *cut*, which is the events before each process's recording, must include the send of every
   receive in it (`cuts`). Here it has only the receive. This takes message ids or vector clocks.
 - If the system conserves an amount, the states and channels must add up to it (`totals`). Here they
   give 210 instead of 200. This takes only the recorded amounts.
+- The state of each channel must hold the messages that cross the cut (`in_flight`).
 
-Every real global state passes both tests, so a failure is a violation under any algorithm. But
+Every real global state passes these tests, so a failure is a violation under any algorithm. But
 errors in a sum can cancel out, so a pass by totals alone says that the cut was not checked. Missing
 or ambiguous states prevent a pass, except in snapshots that were still under way when the log
 ended. Runs with markers or colored messages get the stricter rules of their own algorithm.
 
-This file combines the two tests; read `judge_results` first. `r` holds the recorded states by
+This file combines the tests; read `judge_results` first. `r` holds the recorded states by
 snapshot and process, and `s` holds all events. An event is given by its position, or `UNRECORDED`.
 """
 
@@ -36,8 +37,9 @@ from tracekit.checks.rules.answers import NO
 from tracekit.checks.rules.rule import Finding, never, rule, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.chandy_lamport import has_markers
-from tracekit.checks.snapshot.cuts import judge_cuts
+from tracekit.checks.snapshot.cuts import BY_IDS, are_logged_last, judge_cuts
 from tracekit.checks.snapshot.global_state import ONCE
+from tracekit.checks.snapshot.in_flight import judge_channels
 from tracekit.checks.snapshot.lai_yang import has_colors
 from tracekit.checks.snapshot.reading import INIT, RECORD
 from tracekit.checks.snapshot.recorded import Recorded
@@ -71,7 +73,7 @@ def consistent(r: Recorded) -> Finding:
 
 
 def judge_results(r: Recorded) -> Finding:
-    """Judges the cuts and the totals, as far as the log shows them."""
+    """Judges the cuts, the channels and the totals, as far as the log shows them."""
     cuts = judge_cuts(r)
     totals = judge_totals(r, has_cuts=cuts is not None)
     findings = [finding for finding in (cuts, totals) if finding]
@@ -82,7 +84,12 @@ def judge_results(r: Recorded) -> Finding:
     complete = int(r.has_all_states.sum())
     cut_count = complete if cuts else 0
     total_count = totals.examined if totals else 0
-    judged = [f"cuts by {cuts.method}"] if cuts and cuts.method else []
+    channels = judge_channels(r, totals) if cuts else Finding(0)
+    if cuts and cuts.method == BY_IDS and total_count and _seem_printed_at_exit(r):
+        cut_count = 0
+        channels = Finding(0)
+
+    judged = [f"cuts by {cuts.method}"] if cuts and cuts.method and cut_count else []
     if totals and totals.facts:
         judged.append(f"an expected total of {totals.facts['conserved total']:,}")
     examined = max(cut_count, total_count)
@@ -91,9 +98,11 @@ def judge_results(r: Recorded) -> Finding:
     remark = ""
     if examined:
         by_unit = {"snapshots": examined, "cuts": cut_count, "totals": total_count}
+    if examined and r.s.logs_channels:
+        by_unit["channel states"] = channels.examined
     if examined and judged:
         remark = f"{count(examined, 'snapshot')}, {listed(judged)}"
-    if remark and not cuts:
+    if remark and not cut_count:
         remark += f", {CUT_UNCHECKED}"
     facts = {"unfinished": len(r.id) - complete}
     if totals:
@@ -102,15 +111,29 @@ def judge_results(r: Recorded) -> Finding:
         r,
         "state",
         *findings,
+        channels,
         _recorded_once(r),
         examined=examined,
         by_unit=by_unit,
         reasons=(*why_unreadable, *_why_incomplete(r, examined)),
+        suspected=channels.suspected,
         facts=facts,
         remark=remark,
         rests_on=tuple(assumption for finding in findings for assumption in finding.rests_on),
         method=cuts.method if cuts else "sums",
     )
+
+
+def _seem_printed_at_exit(r: Recorded) -> bool:
+    """Whether the positions of the states do not show their cut.
+
+    The sign is that a channel holds an amount, although every message arrived before the states.
+    """
+    s = r.s
+    amounts = r.execution.derive(Amounts).recorded[0]
+    all_arrived = (s.computation.received < UNRECORDED).all()
+    is_in_flight = amounts[r.channel_states.at].any()
+    return bool(is_in_flight and all_arrived and are_logged_last(s, s.notes["sender_recorded"].at))
 
 
 def _has_evidence(r: Recorded) -> bool:

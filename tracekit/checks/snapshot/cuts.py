@@ -37,7 +37,7 @@ from tracekit.checks.rules.rule import Finding, never
 from tracekit.checks.snapshot.global_state import forbid_crossings
 from tracekit.checks.snapshot.reading import RECORD, Snapshots
 from tracekit.checks.snapshot.recorded import Recorded
-from tracekit.checks.snapshot.traffic import UNRECORDED, Notes
+from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes
 from tracekit.checks.snapshot.violations import describe_violation
 from tracekit.english.labels import LIKE_A_MARKER
 from tracekit.results import Violation
@@ -45,6 +45,7 @@ from tracekit.trace.building.vectors import own_components
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.schema import Kind
 
+BY_IDS = "message ids"
 MIN_HABIT = 3
 """Fewer states than this that are ahead of others do not suggest that clocks count markers."""
 MAY_BE_TRIGGER = Statement(
@@ -92,7 +93,7 @@ def are_logged_last(s: Snapshots, states: Int64) -> bool:
     return bool((steps < first_state[s.process[steps]]).all())
 
 
-def _is_like_a_marker(s: Snapshots) -> Bool:
+def is_like_a_marker(s: Snapshots) -> Bool:
     """Shape (n,): the events whose names suggest that they belong to the algorithm."""
     names = s.trace.get("name")
     assert names is not None and names.texts is not None
@@ -103,7 +104,7 @@ def _is_like_a_marker(s: Snapshots) -> Bool:
 def possible_triggers(s: Snapshots) -> Bool:
     """Shape (n,): the receipts that a recorded state may leave out, although they precede it."""
     receipts = np.flatnonzero(s.kind(Kind.RECEIVE))
-    may_trigger = _is_like_a_marker(s) & ~s.present("snapshot.value")
+    may_trigger = is_like_a_marker(s) & ~s.present("snapshot.value")
 
     # In algorithms where any message can trigger the recording, a process that never says whether
     # one did may have been triggered by its last receipt before each state.
@@ -119,14 +120,12 @@ def possible_triggers(s: Snapshots) -> Bool:
 # By message ids
 
 
-def _by_ids(r: Recorded) -> Finding:
-    """Finds the messages that were sent outside the cut and received inside it."""
-    s = r.s
-    reasons = (*s.why_unmatched(), *s.why_presumed(), *_why_unplaced(r))
-    if s.cyclic:
-        return Finding(0, reasons=reasons)
+def place_channels(r: Recorded) -> tuple[Channels, Int64]:
+    """Returns one row per snapshot and channel, and the number of each row's snapshot.
 
-    # Take one row per snapshot and channel, if it is known where both ends recorded their states.
+    A channel is left out unless it is known where both its ends recorded their states.
+    """
+    s = r.s
     c = s.channels(r.id)
     number = np.repeat(np.arange(len(r.id)), len(s.channel_ends[0]))
     placed = np.where(
@@ -136,9 +135,17 @@ def _by_ids(r: Recorded) -> Finding:
         c, sender_recorded=placed[number, c.sender], receiver_recorded=placed[number, c.receiver]
     )
     has_both = np.maximum(c.sender_recorded, c.receiver_recorded) < UNRECORDED
-    c = c[has_both]
-    number = number[has_both]
+    return c[has_both], number[has_both]
 
+
+def _by_ids(r: Recorded) -> Finding:
+    """Finds the messages that were sent outside the cut and received inside it."""
+    s = r.s
+    reasons = (*s.why_unmatched(), *s.why_presumed(), *_why_unplaced(r))
+    if s.cyclic:
+        return Finding(0, reasons=reasons)
+
+    c, number = place_channels(r)
     channel, message = s.traffic.early(c, *s.cut(c))
     # A state under a reused id may be a later report of the first one.
     is_unclear = (
@@ -148,7 +155,7 @@ def _by_ids(r: Recorded) -> Finding:
     is_proven = isin(np.arange(len(c)), channel[~is_unclear])
     shown = ~is_unclear | ~is_proven[channel]
     finding = forbid_crossings(s, c, (channel[shown], message[shown]), ~is_proven, MAY_BE_TRIGGER)
-    return replace(finding, reasons=reasons, method="message ids")
+    return replace(finding, reasons=reasons, method=BY_IDS)
 
 
 def _why_unplaced(r: Recorded) -> list[Statement]:

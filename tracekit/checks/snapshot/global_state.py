@@ -192,18 +192,21 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
         remarks.append(CUT_UNCHECKED)
 
     cuts = consistent(s, c)
+    sums = total_conserved(s, whole)
     ordered = [_earliest_first(s, rule) for rule in (*rules, cuts)]
     finding = together(
         s,
         "channel",
         *map(_first_case, ordered),
         *map(_other_cases, ordered),
-        total_conserved(s, whole),
+        sums,
         examined=complete,
         by_unit={
             "snapshots": complete,
             "recorded states": int(s.notes["sender_recorded"].among(c, "snapshot").sum()),
             "channel states": int(s.notes["channel_recorded"].among(c, "snapshot").sum()),
+            "cuts": complete if len(s.computation) else 0,
+            "totals": sums.examined if s.logs_each_channel else 0,
         },
         reasons=(*reasons, *_why_undecided(s, c, whole)),
         facts=facts,
