@@ -30,6 +30,7 @@ WITHOUT_FIELD = {
     "raft.role": "no leaders are logged",
     "raft.entry_digests": "the commands are not logged",
 }
+NO_MESSAGES = "the logs do not show which messages cross the cut"
 CUT = "the cut"
 CHANNELS = "the channels"
 TOTAL = "the total"
@@ -99,15 +100,14 @@ def _uncovered_snapshot_parts(result: RunResult) -> Iterator[tuple[str, str]]:
     parts = held_snapshot_parts(held)
     has_channel_states = any("channel states" in check.examined for check in held)
     if CUT not in parts:
-        yield CUT, "no messages are logged with both ends"
-    if CHANNELS not in parts and CUT not in parts:
-        yield CHANNELS, "no messages are logged with both ends"
+        yield CUT, NO_MESSAGES
+        yield CHANNELS, NO_MESSAGES
     elif CHANNELS not in parts and has_channel_states:
         yield CHANNELS, "no channel state can be compared with messages"
     elif CHANNELS not in parts:
         yield CHANNELS, "no channel states are logged"
     if TOTAL not in parts:
-        yield TOTAL, "a total or some amounts are missing"
+        yield TOTAL, "the expected sum or some amounts are not logged"
 
 
 def _holding(result: RunResult, family: str) -> list[CheckResult]:

@@ -14,6 +14,7 @@ NOTHING_EXAMINED = "the run has events of this kind, but none of them could be e
 STALENESS = "consistency.bounded-staleness"
 DURABILITY = "consistency.durability"
 MAX_REASON = 114
+ABOUT_ELECTIONS = ("timing.leaders", "timing.failover")
 
 
 def examined(checks: Iterable[CheckResult]) -> dict[str, str]:
@@ -70,7 +71,7 @@ def notable(result: RunResult) -> list[str]:
     has_verdict = any(c.verdict in (Verdict.HOLDS, Verdict.VIOLATED) for c in result.required)
     said_elsewhere = [STALENESS] if ladder else []
     if result.outages and not result.operation_count:
-        said_elsewhere += ["timing.leaders", "timing.failover"]
+        said_elsewhere += ABOUT_ELECTIONS
     remarks = []
     for check in result.checks:
         if not check.remark or check.check in said_elsewhere:

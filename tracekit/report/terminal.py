@@ -28,6 +28,7 @@ from tracekit.report.finding import (
 )
 from tracekit.report.headline import about_operations, name_held, verdict_line, what_holds
 from tracekit.report.measurements import (
+    ABOUT_ELECTIONS,
     extent,
     faults,
     measured,
@@ -411,14 +412,14 @@ def _head(result: RunResult, style: Style, width: int, verbose: bool) -> str:
 def _notable_block(result: RunResult, width: int, room: int) -> str:
     """The faults and the remarkable facts, as far as they fit in some lines.
 
-    The first fact is always shown.
+    The faults are always shown. So is the first fact, unless it is about the elections they caused.
     """
     facts = notable(result)
-    clauses = [
-        *filter(None, [faults(result)]),
-        *(clause for fact in facts for clause in fact.split("; ")),
-    ]
-    least = len(clauses) - sum(fact.count("; ") + 1 for fact in facts) + bool(facts)
+    of_faults = list(filter(None, [faults(result)]))
+    clauses = [*of_faults, *(clause for fact in facts for clause in fact.split("; "))]
+    of_elections = [check.remark for check in result.checks if check.check in ABOUT_ELECTIONS]
+    is_routine = bool(of_faults and facts) and facts[0] in of_elections
+    least = len(of_faults) + bool(facts and not is_routine)
     for number in range(len(clauses), 0, -1):
         text = "; ".join(clauses[:number]) + ("" if number == len(clauses) else "; -v shows more")
         block = labelled_block("NOTABLE" if facts else "FAULTS", [text], width)

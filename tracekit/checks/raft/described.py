@@ -110,7 +110,9 @@ class DescribedLogs:
     @property
     def shows_copies(self) -> bool:
         """Whether followers' entries are described. If not, removed ones may be stored again."""
-        return not self._is_by_creator.all()
+        raft = self.raft
+        shows_whole_copies = self.logs.recording.prints_log & raft.states_role & ~raft.campaigns
+        return not self._is_by_creator.all() or bool(shows_whole_copies.any())
 
     @cached_property
     def _is_by_creator(self) -> Bool:
