@@ -178,6 +178,8 @@ def what_holds(
     checks = {check.check: check for check in held}
     strongest = [name for name in checks if not any(name in implied(other) for other in checks)]
 
+    properties = held_raft_properties(held)
+
     def rank(name: str) -> tuple[bool, bool, str]:
         return _family(name) not in FAMILIES, _family(name) in BACKGROUND, _family(name)
 
@@ -186,7 +188,7 @@ def what_holds(
         members = list(group)
         if family in FAMILIES:
             own = [_name_model(checks[name]) for name in members]
-        elif family == "raft" and (properties := held_raft_properties(held)):
+        elif family == "raft" and properties and (in_full or len(members) > 1):
             own = [name_raft(properties, members, in_full)]
         elif family == "snapshot":
             own = [_name_snapshots([checks[name] for name in members])]

@@ -10,4 +10,5 @@ the signs of several clusters, which it reads
 from `lives` wherever `hints` suggests one. `groups` finds the groups and clusters of a run,
 `batches` puts many into one view, and `each_group` applies a rule to them. `damage` and `picture`
 help to explain a violation, and `described` allows for the log lines that have no template.
+`lost_entries` finds the loss of a committed entry where the logs cannot be rebuilt.
 """

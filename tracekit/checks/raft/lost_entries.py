@@ -131,15 +131,16 @@ def _find_creator(raft: Raft, entry: Entries) -> tuple[str, list[tuple[int, str]
     """The leader of an entry's term, if it is known, and the steps that show the entry."""
     term = entry.term[0]
     what = f"entry {raft.shown(entry.index[0])} of term {term}"
+
+    # The entry's first holder in the order of positions need not be its creator.
+    writes = raft.logs.writes
+    by_leader = writes[writes.among(entry, "group", "index", "term") & raft.leads[writes.at]]
+    at = int((by_leader or entry).at[0])
     leaders = raft.leaders[raft.leaders.among(entry, "group", "term")]
-    at = int(entry.at[0])
     if not len(leaders):
         return "", [(at, f"stores {what}")]
 
-    # The first server to hold the entry in the order of positions need not be its creator.
-    holders = raft.logs.stored(int(entry.entry[0])) if raft.logs.term_of(entry.entry) >= 0 else []
-    at = next((own for own in holders if raft.took_lead(own) and raft.term[own] == term), at)
-    won_at = (raft.took_lead(at) or leaders.at)[0] if raft.term[at] == term else leaders.at[0]
-    did = "appends" if raft.process[at] == raft.process[won_at] else "stores"
-    steps = {int(won_at): f"leads term {term}", at: f"{did} {what}"}
+    own = leaders[leaders.process == raft.process[at]]
+    won_at = int((own or leaders).at[0])
+    steps = {won_at: f"leads term {term}", at: f"{'appends' if own else 'stores'} {what}"}
     return raft.name(won_at), list(steps.items())

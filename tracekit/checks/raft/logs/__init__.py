@@ -6,7 +6,8 @@ terms, `changes` reads the changes, `tree` rebuilds the logs, `trust` says where
 """
 
 from tracekit.checks.raft.logs.commits import Commits, Committed, Logs
+from tracekit.checks.raft.logs.entry_terms import Writes
 from tracekit.checks.raft.logs.recording import MAX_INDEX
 from tracekit.checks.raft.logs.tree import SHORT, Changes, Entries
 
-__all__ = ["MAX_INDEX", "SHORT", "Changes", "Commits", "Committed", "Entries", "Logs"]
+__all__ = ["MAX_INDEX", "SHORT", "Changes", "Commits", "Committed", "Entries", "Logs", "Writes"]

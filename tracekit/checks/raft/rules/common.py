@@ -12,6 +12,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.raft.each_group import in_each_group
 from tracekit.checks.raft.groups import has_only_elections
+from tracekit.checks.raft.logs import Writes
 from tracekit.checks.raft.state import STATE, occurs
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import CheckFunction
@@ -109,3 +110,15 @@ def without_commands(commands: Int64, *names: str) -> tuple[Statement, ...]:
         what = f"the commands of {count(without, 'entry')}"
     sentence = f"terms agree, but {what} are not recorded ({', '.join(names)})"
     return (Statement(Why.FIELD_MISSING, sentence),) if without else ()
+
+
+def without_terms(raft: Raft, writes: Writes) -> tuple[Statement, ...]:
+    """A reason if some of these entries cannot be compared, because their terms are not known."""
+    unknown = raft.in_file_order(writes[writes.term < 0])
+    if not raft.sections.any(unknown.at):
+        return ()
+    sentence = (
+        f"the term of {count(len(unknown), 'stored entry')} is not known "
+        f"(first: {raft.place(int(unknown.at[0]))}); give it as `entry_term`"
+    )
+    return (Statement(Why.FIELD_MISSING, sentence),)

@@ -34,6 +34,7 @@ from tracekit.checks.raft.rules.common import (
     TERM,
     raft_rule,
     without_commands,
+    without_terms,
 )
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unless
@@ -246,7 +247,8 @@ def log_matching(raft: Raft) -> Finding:
     describe = partial(_describe_mismatch, raft)
 
     # By induction, logs agree in all preceding entries if each entry has only one predecessor.
-    reasons = _without_terms(raft) or without_commands(entries.command, "raft.entry_digests")
+    reasons = without_terms(raft, raft.logs.writes)
+    reasons = reasons or without_commands(entries.command, "raft.entry_digests")
     finding = one(
         "command", "previous_term", per=same_entry, of=entries, describe=describe, reasons=reasons
     )
@@ -264,19 +266,6 @@ def log_matching(raft: Raft) -> Finding:
     has_several_logs = raft.sections.agree(logs_per_group > 1)
     examined = finding.examined if has_several_logs or len(finding.broken) else 0
     return raft.keep_proven(replace(finding, certain=certain_mismatches, examined=examined))
-
-
-def _without_terms(raft: Raft) -> tuple[Statement, ...]:
-    """A reason if some stored entries cannot be compared, because their terms are not known."""
-    writes = raft.logs.writes
-    unknown = raft.in_file_order(writes[writes.term < 0])
-    if not raft.sections.any(unknown.at):
-        return ()
-    sentence = (
-        f"the term of {count(len(unknown), 'stored entry')} is not known "
-        f"(first: {raft.place(int(unknown.at[0]))}); give it as `entry_term`"
-    )
-    return (Statement(Why.FIELD_MISSING, sentence),)
 
 
 def _describe_mismatch(raft: Raft, entries: Entries) -> Violation:

@@ -52,6 +52,7 @@ from tracekit.checks.raft.rules.common import (
     VOTE,
     raft_rule,
     without_commands,
+    without_terms,
 )
 from tracekit.checks.raft.state import Applied, Leaders
 from tracekit.checks.raft.view import Raft
@@ -309,6 +310,7 @@ def _compare_logs_of_leaders(raft: Raft) -> Finding:
     )
     too_diverse = Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all")
     reasons = (too_diverse,) if gave_up else raft.unreadable(ROLE)
+    reasons += without_terms(raft, logs.writes[logs.writes.command < 0])
 
     def prove() -> Bool:
         """Where the entry was committed and the leader lacked it, whatever went unseen."""
