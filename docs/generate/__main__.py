@@ -9,7 +9,7 @@ from pathlib import Path
 from docs.generate import PAGES, REFERENCE, generate
 from docs.generate.checks import ROOT, SITE, site_configuration
 
-RULE_COUNT = re.compile(r"(?m)^HOLDS .*\d [\w -]+ rules")
+RULE_COUNT = re.compile(r"(?m)^HOLDS .*(Raft: |\d [\w -]+ rules)")
 
 
 def _write_if_changed(path: Path, text: str) -> None:

@@ -138,7 +138,7 @@ def test_the_terminal_the_report_and_the_json_say_the_same():
     assert result.to_json()["strength"]["operations"]["unchecked"] == 4
     raft = samples.result_of("raft-healthy")
     for text in (said(raft), render_report(raft, raft.execution)):
-        assert f"{HELD} Raft rules (" in text
+        assert f"leader completeness, state machine safety, and {HELD - 5} further rules" in text
         assert f"{UNCHECKED} other rules not checked)" in text
     assert "succeeded" not in said(raft)
 

@@ -154,7 +154,8 @@ def test_an_unknown_verdict_claims_nothing(tab: Tab, show: Opener) -> None:
 def test_a_healthy_run_opens_on_its_leaders_and_explains_a_read(tab: Tab, show: Opener) -> None:
     result = show("raft-healthy")
     assert "n2 led term 1" in tab.text(".changes")
-    assert f"{count_holding('raft-healthy', 'raft')} Raft rules" in tab.text(".checked")
+    further = count_holding("raft-healthy", "raft") - 5
+    assert f"state machine safety, and {further} further rules" in tab.text(".checked")
     assert tab.page.locator("nav .name").all_text_contents() == [
         "the run and its leaders",
         "charts",

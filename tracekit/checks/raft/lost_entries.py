@@ -46,21 +46,20 @@ def find_lost_entries(raft: Raft) -> Finding:
     """Returns the terms whose leader created an entry at an index that was committed earlier."""
     at = np.flatnonzero(raft.numbers("raft.commit") >= 1)
     states_term = raft.present("raft.term")[at]
-    if raft.logging.omits_events:
-        term = np.where(states_term, raft.term[at], raft.described.acting_leader(at))
-        is_own_term = ~states_term | raft.leads[at] | raft.states_role[at]
-    else:
-        term = np.where(states_term, raft.logs.reached[at], -1)
-        is_own_term = np.ones(len(at), np.bool_)
+    term = np.where(states_term, raft.logs.reached[at], -1).astype(np.int64)
+    if raft.logging.omits_events and not states_term.all():
+        term[~states_term] = raft.described.acting_leader(at[~states_term])
+    is_own_term = ~states_term | raft.leads[at] | raft.states_role[at]
+    is_own_term |= not raft.logging.is_free_form
     commits = _Commits(at, raft.sections.of(at), raft.commit[at], term)
 
     firsts = raft.logs.all.by("index").first("group", "term")
-    proven = _compare(raft, firsts, commits[is_own_term & (term >= 0)])
-    if len(proven.broken) or is_own_term.all():
-        return proven
     finding = _compare(raft, firsts, commits[term >= 0])
     if not len(finding.broken):
         return finding
+    proven = _compare(raft, firsts, commits[is_own_term & (term >= 0)])
+    if len(proven.broken):
+        return proven
     assert finding.describe is not None, "a finding with broken cases describes them"
     suspected = finding.describe(finding.broken[0])
     why = MAY_BE_TERM_OF_ENTRY.after_finding(suspected.summary)
@@ -85,7 +84,7 @@ def _compare(raft: Raft, firsts: Entries, commits: _Commits) -> Finding:
 
 def _highest_before(entries: Entries, commits: _Commits) -> Int64:
     """For each entry, the highest index that its group committed in a lower term, or 0."""
-    if not len(commits):
+    if not len(commits) or not len(entries):
         return np.zeros(len(entries), np.int64)
     commits = commits.by("group", "term")
     # Lift each group's ranks above all earlier ones, so that no maximum carries over.

@@ -107,7 +107,8 @@ def test_a_jump_in_a_vector_passes_only_if_the_log_may_leave_events_out():
 def test_the_output_names_the_rules_and_the_verbs_that_would_add_others():
     output = analyze("a leads term 1 / a leads term 2", LEADER)[1]
     # A third rule holds too, but is not required.
-    assert f"2 Raft rules (2 elections; {len(RAFT) - 3} other rules not checked)" in output
+    held = "Raft: election safety, and 1 further rule"
+    assert f"{held} (2 elections; {len(RAFT) - 3} other rules not checked)" in output
     verbose = analyze("a leads term 1 / a leads term 2", LEADER, options="-v")[1]
     assert "HOLDS raft.election-safety" in verbose
     assert "HOLDS raft.term-monotonic" in verbose
