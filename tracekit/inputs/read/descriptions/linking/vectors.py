@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, order_by, unique
+from tracekit.base.arrays import Bool, Int64, order_by, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import TracekitError
@@ -22,15 +22,18 @@ from tracekit.inputs.read.descriptions.linking.names import (
     pattern_of,
     resolve_names,
 )
+from tracekit.trace.building.assemble import file_order
 from tracekit.trace.building.vectors import VECTORS, Entries, as_matrix
 from tracekit.trace.columns import Column, ListColumn, from_arrow, matching
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 AS_WRITTEN = {column: f"tracekit.written.{column}" for column in VECTORS}
 """The columns that hold the clocks as strings until the run is linked."""
 PLAIN_LIST = r"^[\[(<{ ]*\d{1,18}(?:[,;| \t]+\d{1,18})*[,;\])>} ]*$"
 SAMPLE = 10_000
-MAX_REORDERED = 5
+MAX_PERMUTED = 7
+"""Every order of up to this many components is tried."""
 
 
 def are_vectors(texts: pa.Array) -> Bool:
@@ -79,7 +82,7 @@ def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[st
     width = max(int(np.diff(column.bounds).max(initial=0)) for column in lists.values())
     inferred = trace.inferred
     if not components:
-        components = _name_components(trace, next(iter(lists.values())), width, mentioned)
+        components = _name_components(trace, lists, width, mentioned)
         inferred += (
             Statement(
                 Assumed.READER, f"the components of vectors are {shorten(listed(components))}"
@@ -166,18 +169,18 @@ def _owners(trace: Trace, clocks: ListColumn) -> list[str]:
 
 
 def _name_components(
-    trace: Trace, clocks: ListColumn, width: int, mentioned: Collection[str]
+    trace: Trace, clocks: Mapping[str, ListColumn], width: int, mentioned: Collection[str]
 ) -> list[str]:
     """The components follow the processes' names.
 
     If there are more, the number in a name is its position.
     """
-    owners = _owners(trace, clocks)
+    owners = _owners(trace, next(iter(clocks.values())))
     if len(owners) >= width:
         return _order_by_ticks(trace, clocks, owners)
     everyone = {*trace.processes, *mentioned}
     if len(everyone) == width:
-        return in_natural_order(everyone)
+        return _order_by_ticks(trace, clocks, in_natural_order(everyone))
     numbers = {number_of(name): name for name in owners}
     choices = [
         [numbers.get(position + base, f"component {position + base}") for position in range(width)]
@@ -186,31 +189,63 @@ def _name_components(
     possible = [components for components in choices if set(owners) <= set(components)]
     if not possible:
         raise _unknown_components(trace, owners, width)
-    return max(possible, key=lambda components: _count_ticks(trace, clocks, components))
+    return max(possible, key=lambda names: _count_ticks(trace, clocks, names).trace())
 
 
-def _order_by_ticks(trace: Trace, clocks: ListColumn, owners: list[str]) -> list[str]:
-    """Names such as "server" and "ann" have no natural order.
+def _order_by_ticks(trace: Trace, clocks: Mapping[str, ListColumn], names: list[str]) -> list[str]:
+    """Returns the order of components that explains most ticks, or `names` if none is better.
 
-    Takes the first in which every event ticks, if any.
+    Names such as "server" and "ann" have no natural order, but those of one series do.
     """
-    if len(set(map(pattern_of, owners))) == 1 or len(owners) > MAX_REORDERED:
-        return owners
-    events = min(int(np.count_nonzero(clocks.filled)), SAMPLE)
-    orders = map(list, permutations(owners))
-    return next((order for order in orders if _count_ticks(trace, clocks, order) == events), owners)
+    if len(set(map(pattern_of, names))) == 1:
+        return names
+    ticks = _count_ticks(trace, clocks, names)
+    positions = np.arange(len(names))
+    if len(names) <= MAX_PERMUTED:
+        orders = np.array(list(permutations(positions)))
+    else:
+        orders = np.stack([positions, _assign_greedily(ticks)])
+    best = orders[ticks[orders, positions].sum(axis=1).argmax()]
+    return [names[owner] for owner in best]
 
 
-def _count_ticks(trace: Trace, clocks: ListColumn, components: list[str]) -> int:
-    """Counts the events at which a process's own component grows."""
-    rows = np.flatnonzero(clocks.filled)[:SAMPLE]
+def _assign_greedily(ticks: Int64) -> Int64:
+    """Returns the owner of each component, taking the pairs with the most ticks first.
+
+    No component grows more often at a process than its own, so the best pair left is a true one.
+    """
+    left = ticks.copy()
+    owners = np.arange(len(ticks))
+    for _ in range(len(ticks)):
+        owner, component = divmod(int(left.argmax()), len(ticks))
+        owners[component] = owner
+        left[owner] = -1
+        left[:, component] = -1
+    return owners
+
+
+def _count_ticks(trace: Trace, clocks: Mapping[str, ListColumn], names: list[str]) -> Int64:
+    """Shape (names, components): how often each component ticks at each process.
+
+    A receive counts half as much as other events, because its merge also raises components.
+    """
+    own, *carried = clocks.values()
+    rows = np.flatnonzero(own.filled)
+    rows = rows[file_order(trace.process[rows], len(trace.processes)) <= SAMPLE // len(names)]
     rows = rows[order_by(trace.process[rows])]
     process = trace.process[rows]
-    position_of = {name: position for position, name in enumerate(components)}
+    vectors = as_matrix(own, rows, len(names))
+    has_previous = np.diff(process, prepend=-1) == 0
+    known = np.roll(vectors, 1, axis=0) * has_previous[:, None]
+    for stamps in carried:
+        known = np.maximum(known, as_matrix(stamps, rows, len(names)))
+    weight = np.where(trace.kind[rows] == Kind.RECEIVE, 1, 2)
+
+    position_of = {name: position for position, name in enumerate(names)}
     positions = np.array([position_of.get(name, 0) for name in trace.processes])
-    own = as_matrix(clocks, rows, len(components))[np.arange(len(rows)), positions[process]]
-    previous = np.where(np.diff(process, prepend=-1) == 0, np.roll(own, 1), 0)
-    return int(np.count_nonzero(own > previous))
+    ticks = np.zeros((len(names), len(names)), np.int64)
+    np.add.at(ticks, positions[process], (vectors > known) * weight[:, None])
+    return ticks
 
 
 def _unknown_components(trace: Trace, processes: Sequence[str], width: int) -> TracekitError:
