@@ -22,6 +22,7 @@ from tracekit.checks.consistency.convergence.final_reads import (
     without_disturbed,
 )
 from tracekit.checks.consistency.convergence.picture import final_values
+from tracekit.checks.consistency.convergence.waiting import explain_missing_times, measure_wait
 from tracekit.checks.consistency.history import BEFORE, transactional
 from tracekit.checks.consistency.missing_starts import judge_with_any_starts
 from tracekit.checks.consistency.session_history import (
@@ -37,6 +38,7 @@ from tracekit.execution import Execution, Options
 from tracekit.history.operations import NEVER
 from tracekit.history.sessions import READS, UNWRITTEN
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
+from tracekit.order.precedence.reordering import without_index
 from tracekit.results import CheckResult, Violation
 
 NAME = "consistency.eventual"
@@ -106,6 +108,12 @@ def _judge_clients(execution: Execution, options: Options) -> CheckResult:
     if reasons := tuple(Statement(Why.FIELD_MISSING, why) for why in unusable):
         return CheckResult(reasons=reasons)
     run = execution.trace.run
+    if SETTLE in run.bounds and execution.operations.real_time.column not in PHYSICAL_CLOCKS:
+        unmeasurable = explain_missing_times(execution)
+        if unmeasurable is not None:
+            return unmeasurable
+        # Lines and counters order the calls, but only times can measure a wait.
+        execution = Execution(without_index(execution.trace), execution.options)
     if run.quiescent or SETTLE in run.bounds:
         judge = partial(judge_with_any_starts, _judge_final_reads)
         return judge_clients(NAME, judge, execution, options)
@@ -120,22 +128,17 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
         why = f"it is not known which reads came after the last write ({real_time.text})"
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),))
     settle = run.bounds.get(SETTLE)
-    if settle is not None and real_time.column not in PHYSICAL_CLOCKS:
-        why = (
-            f"{SETTLE} is declared, but the operations are not ordered by a clock "
-            f"({real_time.text})"
-        )
-        return CheckResult(reasons=(Statement(Why.FIELD_MISSING, why),))
+    margin = real_time.skew_ns if settle is None else measure_wait(execution, settle)
 
     # Without a time to settle, only each replica's last read counts. It proves a violation only if
     # the writes to all keys had stopped.
-    final = final_reads(history, settle or 0, real_time.skew_ns)
+    final = final_reads(history, margin)
     heard = final.replica_counts()
     if settle is None:
         final = final.latest()
         conclusive = final.at_rest()
     else:
-        final = conclusive = without_disturbed(history, final, settle + real_time.skew_ns)
+        final = conclusive = without_disturbed(history, final, margin)
     differing = final.disagreeing()
 
     is_declared = run.quiescent or settle is not None

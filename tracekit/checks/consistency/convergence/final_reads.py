@@ -84,8 +84,8 @@ class FinalReads:
         return keys
 
 
-def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
-    """The reads that began more than `settle` after the last write of their key finished.
+def final_reads(history: SessionHistory, margin: int) -> FinalReads:
+    """The reads that began more than `margin` after the last write of their key finished.
 
     Every operation other than a read counts as a write. For a write that never completed, its
     invocation counts. O(n log n).
@@ -119,7 +119,6 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
         is_judged[:] = False  # An operation without a key may affect any key.
 
     # The margin is subtracted only from times that are known, so that it cannot overflow.
-    margin = settle + skew
     reads = np.flatnonzero(~sessions.write & is_judged[sessions.key])
     key = sessions.key[reads].astype(np.int64)
     start = operations.start[sessions.operation[reads]]
