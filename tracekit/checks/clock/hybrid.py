@@ -136,7 +136,7 @@ class HybridClocks(LogicalClocks):
         """
         later = self.bound & ~self.equal & (self._compare() != HybridError.NOT_LATER)
         kept = self.equal.copy()
-        kind_class = CLASS_OF[self.trace.kind]
+        kind_class = CLASS_OF[self.ticks_as]
         kept[self.copies] = False
         return np.stack(
             [np.bincount(kind_class[which], minlength=len(CLASSES)) for which in (kept, later)],
@@ -176,7 +176,7 @@ class HybridClocks(LogicalClocks):
     def _error_codes(self) -> Int64:
         """Shape (n,): each event's key in `ANOMALIES`; 0 if its timestamp may be right."""
         error = self._compare(self.by_reading)
-        must_tick = self.convention.must[self.trace.kind]
+        must_tick = self.convention.must[self.ticks_as]
         must_tick[self.copies] = False
 
         code = np.zeros(len(self.trace), np.int64)
@@ -230,7 +230,7 @@ class HybridClocks(LogicalClocks):
             return self._describe_count(row, cause, cause_l, cause_c)
         if code in (BEHIND, AHEAD):
             return self._describe_time(row, code, cause, cause_l)
-        tick = int(self.convention.may[self.trace.kind[row]])
+        tick = int(self.convention.may[self.ticks_as[row]])
         return self.not_greater(row, cause, "hybrid", self.stamp, f"({cause_l}, {cause_c + tick})")
 
     def _describe_count(self, row: int, cause: int, cause_l: int, cause_c: int) -> Account:

@@ -56,7 +56,7 @@ class LamportClocks(CountingClocks):
         codes = np.zeros(len(self.trace), np.int8)
         loops = kernels("order.clocks", work=len(self.trace))
         columns = (
-            self.trace.kind,
+            self.ticks_as,
             self.convention.must,
             self.clock,
             timed.present,
@@ -67,7 +67,7 @@ class LamportClocks(CountingClocks):
             lambda rows: loops.lamport_errors(*columns, send_of, rows.start, rows.stop, codes),
             slices(len(codes)),
         )
-        codes[self.copies] = 0
+        codes[self.copies[codes[self.copies] != NOT_AFTER_SEND]] = 0
         behind = self.carrying[self.clock[self.carrying] <= self.brought(self.carrying)]
         codes[behind[isin(codes[behind], (0, STOOD_STILL))]] = NOT_AFTER_SEND
         bad = np.flatnonzero(codes)
@@ -116,7 +116,7 @@ class LamportClocks(CountingClocks):
                 f"{brought}."
             )
             return Account(sentence, [], facts)
-        must_advance = merges or bool(self.convention.may[self.trace.kind[row]])
+        must_advance = merges or bool(self.convention.may[self.ticks_as[row]])
         smallest = int(self.clock[cause]) + int(must_advance)
         return self.not_greater(row, cause, "Lamport", lambda r: int(self.clock[r]), smallest)
 
@@ -255,7 +255,7 @@ def _narrow(clocks: LamportClocks, candidates: Candidates) -> tuple[Int64, Bool]
     """
     known = clocks.timed.next
     step = clocks.clock - clocks.clock[clocks.timed.before]
-    others = known & (clocks.trace.kind != Kind.RECEIVE)
+    others = known & (clocks.ticks_as != Kind.RECEIVE)
     jumps = (known & (step > 1))[candidates.receives]
     by_one = int(others.sum()) >= MIN_EVIDENCE and bool((step[others] <= 1).all())
     if not by_one or (candidates.exact[jumps & (candidates.addressed > 0)] == 0).any():

@@ -13,12 +13,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, concat, difference, isin, order_by
+from tracekit.base.arrays import Bool, Int8, Int64, concat, difference, isin, order_by, unique
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.threads import parallel_map, slices
 from tracekit.checks.clock.convention import CLASSES, MIN_EVIDENCE, SEND, Convention
 from tracekit.checks.clock.picture import comparison
+from tracekit.checks.clock.shared_lines import SharedLines
 from tracekit.checks.clock.timed import Timed
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.gaps import DeclaredWhole, Gaps
@@ -238,6 +239,20 @@ class LogicalClocks(RowView):
     printed: Int64 = np.empty(0, np.int64)
     """The rows that only print the clock. They are left out of `timed`."""
 
+    def _find_shared_lines(self) -> SharedLines:
+        before = self.timed.before[self.still]
+        is_same = self.has_same_stamp(self.still, before)
+        return SharedLines.of(self.trace, self.still[is_same], before[is_same])
+
+    @cached_property
+    def _shared_lines(self) -> SharedLines:
+        return self._find_shared_lines()
+
+    @cached_property
+    def ticks_as(self) -> Int8:
+        """Shape (n,): the kind of event by whose convention each row ticks."""
+        return self._shared_lines.ticking_kinds(self.trace.kind)
+
     @cached_property
     def _repeats(self) -> tuple[Int64, Int64]:
         """The rows of the sends that continue a multicast.
@@ -253,14 +268,14 @@ class LogicalClocks(RowView):
 
         rows = rows[is_same]
         before = before[is_same]
-        return find_copies(self.trace, rows, before)[0], find_possible_copies(
-            self.trace, rows, before
-        )
+        possible = find_possible_copies(self.trace, rows, before)
+        unclear = possible[~isin(possible, self._shared_lines.rows)]
+        return find_copies(self.trace, rows, before)[0], unclear
 
     @cached_property
     def copies(self) -> Int64:
-        """The rows of the sends that continue a multicast, or may do so. They need not tick."""
-        return np.sort(np.concatenate(self._repeats))
+        """The rows that continue a line or a multicast, or may do so. They need not tick."""
+        return unique(np.concatenate([*self._repeats, self._shared_lines.rows]))
 
     def has_same_stamp(self, rows: Int64, others: Int64) -> Bool:
         """Whether each of some rows has the timestamp of its counterpart."""
@@ -270,7 +285,7 @@ class LogicalClocks(RowView):
     def must_tick(self, rows: Int64) -> Bool:
         """Which of some events must advance their process's clock."""
         is_exempt = isin(rows, concat(self.copies, self.printed))
-        must: Bool = self.convention.must[self.trace.kind[rows]] & ~is_exempt
+        must: Bool = self.convention.must[self.ticks_as[rows]] & ~is_exempt
         return must
 
     def judge(self) -> Errors:
@@ -541,7 +556,7 @@ class CountingClocks(LogicalClocks):
         self.timed = Timed.known(self.execution, present, self.clock, self.zero)
         self.still = self.timed.not_advancing(self.clock)
         if len(self.still):
-            self._leave_out_printed()
+            self._leave_out(self._find_printed())
         self.carrying = self.still[:0]
         if not self.execution.unusable(field := f"carried.{self.name}"):
             is_receive = self.trace.is_kind(Kind.RECEIVE) & self.timed.present
@@ -551,15 +566,19 @@ class CountingClocks(LogicalClocks):
         """Which timestamps count fewer events of another process than the previous one did."""
         return np.full(len(rows), False)
 
-    def _leave_out_printed(self) -> None:
+    def _find_printed(self) -> Bool:
         from tracekit.checks.clock.printed import find_printed
 
         printed = find_printed(self.trace, self.timed, self.clock, self.zero)
         rows = np.flatnonzero(printed & (self.clock == self.clock[self.timed.before]))
         printed[rows] = ~self.has_forgotten(rows)
-        if printed.any():
-            self.timed = self.timed.without(self.execution, printed)
-            self.printed = np.flatnonzero(printed)
+        self.printed = np.flatnonzero(printed)
+        return printed
+
+    def _leave_out(self, is_left_out: Bool) -> None:
+        """Removes some timestamps that are not those of events of their own."""
+        if is_left_out.any():
+            self.timed = self.timed.without(self.execution, is_left_out)
             self.still = self.timed.not_advancing(self.clock)
 
     def ticks(self, send_of: Int64, tick: int = UNLIMITED) -> Int64:
@@ -572,14 +591,19 @@ class CountingClocks(LogicalClocks):
         """
         timed = self.timed
         loops = kernels("order.clocks", work=len(self.trace))
+        kind = self.ticks_as
+        before = timed.before
+        if len(self._shared_lines.rows):  # Only a line's first event shows the convention.
+            before = before.copy()
+            before[self._shared_lines.rows] = -1
 
         def count_ticks(rows: slice) -> tuple[int, Int64]:
             counts = np.zeros((len(CLASSES), 2), np.int64)
             smallest = loops.ticks(
-                self.trace.kind,
+                kind,
                 self.clock,
                 timed.present,
-                timed.before,
+                before,
                 timed.missed,
                 timed.restarted,
                 send_of,

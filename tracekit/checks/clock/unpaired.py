@@ -146,7 +146,7 @@ def can_count(clocks: LogicalClocks) -> bool:
 def _counts_from_start(clocks: CountingClocks) -> bool:
     """Whether the clocks begin at their first tick and advance evenly, and so skip no send."""
     timed = clocks.timed
-    only_ticks = (clocks.trace.kind != Kind.RECEIVE) | (clocks.name == "vclock")
+    only_ticks = (clocks.ticks_as != Kind.RECEIVE) | (clocks.name == "vclock")
     begins = clocks.clock[timed.first[only_ticks[timed.first]]]
     step = clocks.clock - clocks.clock[timed.before]
     step_sizes = unique(step[timed.next & only_ticks & (step > 0)])

@@ -76,6 +76,8 @@ class VectorClocks(CountingClocks):
 
     name = "vclock"
     witnesses = (LamportClocks,)
+    merged_early: Int64 = np.empty(0, np.int64)
+    """The rows that are left out of `timed`, because a receive in their line has their vector."""
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
@@ -115,6 +117,21 @@ class VectorClocks(CountingClocks):
     def compared(self) -> bool:
         """Always true, because a single vector can already know too much."""
         return True
+
+    def _leave_out(self, is_left_out: Bool) -> None:
+        """Also handles lines such as ``event; receive``, whose vector is that after the merge."""
+        kind = self.trace.kind
+        early = self._find_shared_lines().before_receives(kind)
+        is_message = isin(kind[early], (Kind.SEND, Kind.RECEIVE))
+        self.merged_early = early[~is_message]
+        is_left_out[self.merged_early] = True
+        super()._leave_out(is_left_out)
+
+        # Messages must stay. They follow a merge as if that had not been recorded.
+        if is_message.any():
+            missed = self.timed.missed.copy()
+            missed[early[is_message]] += 1
+            self.timed = replace(self.timed, missed=missed)
 
     def _all_zero(self, among: Bool) -> Bool:
         """Shape (n,): which of these vectors are all zeros."""
@@ -278,7 +295,7 @@ class VectorClocks(CountingClocks):
             + loops.MUST_TICK * self.convention.must
             + loops.MAY_TICK * self.convention.may
         )
-        state: Int8 = np.asarray(of_kind, np.int8)[self.trace.kind]
+        state: Int8 = np.asarray(of_kind, np.int8)[self.ticks_as]
         state += self.learned * np.int8(loops.LEARNED) + timed.restarted * np.int8(loops.RESTARTED)
         state *= timed.present
         state[self.copies] &= ~np.int8(loops.MUST_TICK)
@@ -293,7 +310,7 @@ class VectorClocks(CountingClocks):
         to events that do not tick.
         """
         rows = errors.at
-        kind = self.trace.kind[errors.at]
+        kind = self.ticks_as[errors.at]
         before = self.timed.before[errors.at]
         own = self.trace.process[rows] == errors.component
         high = isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
@@ -314,14 +331,13 @@ class VectorClocks(CountingClocks):
     def undescribed_ticks(self) -> Int64:
         """The rows after a gap in their own component, if the user has chosen the lines to read.
 
-        Such a gap changes no order. All other components must be exact, and the process must go on
-        from there.
+        Such a gap changes no order. All other components must be exact.
         """
         errors = self._judged
-        rows: Int64 = errors.at[errors.doubtful & (errors.code == OWN_JUMPED)]
+        is_own = errors.component == self.trace.process[errors.at]
+        rows: Int64 = errors.at[errors.doubtful & is_own]
         if not len(rows) or not self.trace.run.is_described:
             return rows[:0]
-        rows = rows[isin(rows, self.timed.before[self.timed.present])]
         for component in range(self.trace.components):
             too_low, too_high, _ = self._off(rows, np.full(len(rows), component))
             rows = rows[(self.trace.process[rows] == component) | ~(too_low | too_high)]
@@ -376,7 +392,7 @@ class VectorClocks(CountingClocks):
         """Whether each component is certainly too low or too high, and its right value."""
         before = self.timed.before[rows]
         missed = self.timed.missed[rows]
-        kind = self.trace.kind[rows]
+        kind = self.ticks_as[rows]
         here = self.entries(rows, component)
         earlier = self.entries(before, component)
         brought = self.brought(rows, component)
@@ -405,7 +421,7 @@ class VectorClocks(CountingClocks):
         brought = self.brought(rows, component)
         own = process[rows] == component
         about = (process[send] == component) & (send >= 0)
-        jumped = here - np.maximum(known, brought) - self.convention.may[self.trace.kind[rows]]
+        jumped = here - np.maximum(known, brought) - self.convention.may[self.ticks_as[rows]]
         late = ~own & (about | ((before >= 0) & (self.trace.kind[before] == Kind.RECEIVE)))
         ways = (
             (
@@ -442,7 +458,7 @@ class VectorClocks(CountingClocks):
         expected = max(known, brought)
         is_own = component == trace.process[row]
         if is_own:
-            expected += int(self.convention.may[trace.kind[row]])
+            expected += int(self.convention.may[self.ticks_as[row]])
 
         name = trace.processes[component]
         if code == FROM_THE_FUTURE and is_own:  # The message is wrong, not this clock.
@@ -550,7 +566,8 @@ class Contradicted(Facts):
     def of(cls, clocks: VectorClocks, pairs: Contradictions) -> Contradicted:
         """The contradictions between events that have usable timestamps."""
         process = clocks.trace.process
-        present = clocks.timed.present
+        present = clocks.timed.present.copy()
+        present[clocks.merged_early] = True
         wrong = np.bincount(process[clocks.errors.at], minlength=len(clocks.trace.processes)) > 0
         own_component = process[pairs.rows].astype(np.int64)
         other_component = pairs.components

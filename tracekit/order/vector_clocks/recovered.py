@@ -32,12 +32,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int32, Int64, factorize, order_by, unique
+from tracekit.base.arrays import Int32, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
-from tracekit.trace.building.vectors import own_components, require_room
+from tracekit.trace.building.vectors import as_matrix, own_components, require_room
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -305,7 +305,7 @@ def surely_tick(kept: Any, advanced: Any) -> Any:
 def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int64:
     """Shape (processes,): the largest own component that recorded events can have.
 
-    This assumes that the events without a vector ticked.
+    This assumes that the events without a vector ticked. A send is also recorded by its stamp.
 
     There is no limit for a process that has no vector, or whose end may be missing.
     """
@@ -319,7 +319,34 @@ def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int6
         ):
             limit[code] = NO_LIMIT
     untimed = np.bincount(trace.process[~present], minlength=len(limit))
-    return np.where(limit < NO_LIMIT, limit + untimed, limit)
+    limit = np.where(limit < NO_LIMIT, limit + untimed, limit)
+    return _with_unlogged_sends(trace, own, limit)
+
+
+def _with_unlogged_sends(trace: Trace, own: Int64, limit: Int64) -> Int64:
+    """Raises the limit of each process that leaves out sends to the last that a receive shows.
+
+    Each component of a message's stamp is that of a send. If a process logs all the others, a stamp
+    beyond its last event may just as well be wrong.
+    """
+    carried = trace.lists("carried.vclock")
+    if carried is None:
+        return limit
+    receives = np.flatnonzero(carried.filled & trace.is_kind(Kind.RECEIVE))
+    width = trace.components
+    require_room(24 * len(receives) * width, len(receives), width, trace.path)
+    stamps = as_matrix(carried, receives, width)
+    last_stamped = stamps.max(axis=0, initial=0)
+
+    raised = limit.copy()
+    for code in np.flatnonzero(last_stamped > limit[:width]).tolist():
+        logged = own[trace.is_kind(Kind.SEND) & (trace.process == code)]
+        stamped = stamps[:, code]
+        within_log = stamped[(stamped > 0) & (stamped <= limit[code])]
+        omits_sends = not len(logged) or not isin(within_log, logged).all()
+        if omits_sends and not trace.run.coverage.get(trace.processes[code], {}).get("all"):
+            raised[code] = last_stamped[code]
+    return raised
 
 
 def _surely_known(

@@ -100,7 +100,10 @@ def test_a_jump_in_a_vector_passes_only_if_the_log_may_leave_events_out():
         in analyze(logs, *lines)[1]
     )
     assert verdict(logs, *lines, options="--complete") == VIOLATED
-    assert verdict({**logs, "a.log": "sent [1,0] / got [0,1] now [9,1]"}, *lines) == UNKNOWN
+    ends_after_jump = {**logs, "a.log": "sent [1,0] / got [0,1] now [9,1]"}
+    assert verdict(ends_after_jump, *lines) == HOLDS
+    assert verdict(ends_after_jump, *lines, options="--complete") == VIOLATED
+    assert verdict({**logs, "a.log": "sent [1,0] / got [0,1] now [9,2]"}, *lines) == UNKNOWN
 
 
 @pytest.mark.slow
