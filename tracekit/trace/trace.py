@@ -62,6 +62,9 @@ RECORD_KEY = "record:"
 """Begins the name of a column that keeps a key of described lines for monitors, as strings."""
 OUTCOME_WORD = "tracekit.outcome"
 """The column with the log's word for how a call ended, and its meaning (`english.outcomes`)."""
+SAME_LINE = "tracekit.same_line"
+"""The column that is 1 in the further events of a described line with a logical clock. Equal line
+numbers do not show that, because one record of a collector may hold several lines."""
 MAY_BE_TORN = "may_be_torn"
 """In the events of a last line without a line feed, the name of the field that it ends in
 (`tracekit.trace.damage.torn`)."""

@@ -6,6 +6,8 @@ from random import Random
 import pytest
 
 import tracekit
+from tests.analysis.parts.compare import compare, outcomes
+from tests.inputs.read.descriptions.support import command
 
 HOLDS, VIOLATED, UNKNOWN = 0, 1, 3
 CLOCKS = ["lamport", "vclock"]
@@ -49,15 +51,19 @@ def simulate(seed, actions, names=NAMES, steps=40, hub=None):
     return rows
 
 
+def write(path, rows, clock, verbs=VERBS):
+    """Writes the rows as JSON Lines, and returns their description."""
+    path.write_text("".join(json.dumps(row) + "\n" for row in rows))
+    actions = dict.fromkeys(row["action"] for row in rows)
+    lines = [f"{action} => {verbs[action]}" for action in actions]
+    return [f"* => process={{process}} {clock}={{{clock}}}", *lines]
+
+
 @pytest.fixture
 def analyze(tmp_path):
     def analyze(rows, clock, verbs=VERBS, **settings):
         path = tmp_path / "run.jsonl"
-        path.write_text("".join(json.dumps(row) + "\n" for row in rows))
-        actions = dict.fromkeys(row["action"] for row in rows)
-        lines = [f"* => process={{process}} {clock}={{{clock}}}"]
-        lines += [f"{action} => {verbs[action]}" for action in actions]
-        return tracekit.analyze(path, lines=lines, **settings)
+        return tracekit.analyze(path, lines=write(path, rows, clock, verbs), **settings)
 
     return analyze
 
@@ -136,6 +142,51 @@ def test_a_recorded_place_in_the_code_is_not_a_shared_line(tmp_path):
     assert tracekit.analyze(path).exit_code == VIOLATED
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "line",
+    [
+        "{process} sent {message} at {lamport} => send",
+        "a sent {x} at {s}; a sent {y} at {t} => send message={x} lamport={s}; send message={y} lamport={t}",
+    ],
+)
+def test_two_timestamps_in_one_line_must_each_tick(line, tmp_path):
+    path = tmp_path / "run.log"
+    path.write_text("a sent m1 at 1; a sent m2 at 1\n")
+    assert tracekit.analyze(path, lines=[line]).exit_code == VIOLATED
+
+
+@pytest.mark.slow
+def test_lines_in_one_record_of_a_collector_must_each_tick(tmp_path):
+    record = {"log": "a sent m1 at 1\na sent m2 at 1\n", "time": "2026-01-01T10:00:00Z"}
+    path = tmp_path / "run.log"
+    path.write_text(json.dumps(record | {"stream": "stdout"}) + "\n")
+    line = "{process} sent {message} at {lamport} => send"
+    assert tracekit.analyze(path, lines=[line]).exit_code == VIOLATED
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("suffix", ["parquet", "csv", "jsonl"])
+def test_shared_lines_are_stored(suffix, tmp_path):
+    log = tmp_path / "run.jsonl"
+    path = tmp_path / f"stored.{suffix}"
+    lines = write(log, run_of("relays", "lamport"), "lamport")
+    options = [f"--line={line}" for line in lines]
+    assert command("convert", str(log), "-o", str(path), *options)[0] == 0
+    assert tracekit.analyze(path).exit_code == HOLDS
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("clock", CLOCKS)
+def test_split_runs_agree_on_shared_lines(clock, tmp_path):
+    rows = only(simulate(2, list(VERBS), steps=80), "step", "got", clock)
+    path = tmp_path / "run.jsonl"
+    trace = tracekit.read_trace(path, lines=write(path, rows, clock))
+    pairs = compare(trace.declaring(True, None), 20, 0)
+    outcomes(pairs)
+    assert any(pair.check.startswith("clock.") and pair.outcome == "equal" for pair in pairs)
+
+
 RECEIPTS = {"takes": "receive stamp={stamp}", "posts": "send"}
 
 
@@ -161,6 +212,15 @@ def test_a_receipt_that_knows_more_than_its_stamp_does_not_pass(analyze):
     rows = receipts(0)
     rows[-1]["vclock"][NAMES.index(rows[-1]["process"]) - 1] += 1
     assert analyze(rows, "vclock", RECEIPTS).exit_code != HOLDS
+
+
+@pytest.mark.slow
+def test_a_receipt_that_does_not_pass_its_stamp_is_not_an_unlogged_tick(analyze):
+    rows = [
+        {"process": "n2", "action": "takes", "stamp": [1, 0], "vclock": [1, 1]},
+        {"process": "n2", "action": "takes", "stamp": [2, 7], "vclock": [2, 7]},
+    ]
+    assert analyze(rows, "vclock", RECEIPTS).exit_code == UNKNOWN
 
 
 @pytest.mark.slow

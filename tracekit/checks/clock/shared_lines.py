@@ -14,7 +14,7 @@ import numpy as np
 from tracekit.base.arrays import Int8, Int64, concat, order_by
 from tracekit.base.immutable import immutable
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import SAME_LINE, Trace
 
 
 @immutable
@@ -35,14 +35,12 @@ class SharedLines:
     @classmethod
     def of(cls, trace: Trace, rows: Int64, before: Int64) -> SharedLines:
         """Chooses among some events that repeat the timestamps of those `before`. O(k log k)."""
-        source = trace.get("source")
+        marks = trace.get(SAME_LINE)
         line = trace.get("line")
-        # Other recordings may fill these columns themselves, even with a place in their code.
-        if source is None or line is None or not trace.run.is_described:
+        if marks is None or line is None:
             return cls(rows[:0], rows[:0], rows[:0])
-        has_lines = line.has(rows) & line.has(before)
-        is_elsewhere = line.differs(rows, before) | source.differs(rows, before)
-        chosen = np.flatnonzero(has_lines & ~is_elsewhere)
+        # The line's earlier events may lack a timestamp, or belong to another process.
+        chosen = np.flatnonzero(marks.has(rows) & ~line.differs(rows, before))
         chosen = chosen[order_by(trace.process[rows[chosen]], trace.seq[rows[chosen]])]
         rows = rows[chosen]
         before = before[chosen]

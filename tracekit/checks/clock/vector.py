@@ -338,6 +338,9 @@ class VectorClocks(CountingClocks):
         rows: Int64 = errors.at[errors.doubtful & is_own]
         if not len(rows) or not self.trace.run.is_described:
             return rows[:0]
+        # A receive that only takes its own count from its message may have failed to tick.
+        brought = self.brought(rows, self.trace.process[rows].astype(np.int64))
+        rows = rows[brought + self.convention.may[self.ticks_as[rows]] <= self.clock[rows]]
         for component in range(self.trace.components):
             too_low, too_high, _ = self._off(rows, np.full(len(rows), component))
             rows = rows[(self.trace.process[rows] == component) | ~(too_low | too_high)]

@@ -24,7 +24,7 @@ from tracekit.analysis.parts.splitters.choosing import columns, has_ids
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.checks.channel.rules import Channels
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import SAME_LINE, Trace
 
 # How many undelivered messages are kept. Older ones count as lost, so that the kept rows do not
 # grow for ever.
@@ -102,7 +102,7 @@ def _sends_and_receives(chunk: Trace) -> Bool:
 
 
 CONTENTS = columns("*.message_*")
-STAMPS = columns("lamport", "vclock", "carried.*", "hlc.*")
+STAMPS = columns("lamport", "vclock", "carried.*", "hlc.*", SAME_LINE)
 
 SPLITTERS = (
     Windower(

@@ -44,7 +44,7 @@ from tracekit.inputs.read.records.table import NULL
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import KINDS, Type
-from tracekit.trace.trace import OUTCOME_WORD
+from tracekit.trace.trace import OUTCOME_WORD, SAME_LINE
 from tracekit.vocabulary.paxos import BALLOTS, is_no_ballot, split_ballot
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 from tracekit.vocabulary.smr import OF_TERM, UNNAMED
@@ -59,6 +59,8 @@ ITEM = "@item"
 """The column whose codes order the items of a list."""
 SIZE = "smr.batch_size"
 INSTANT = "instant"
+CLOCKS = ("lamport", "vclock", AS_WRITTEN["vclock"], "hlc.logical")
+"""The fields and columns of logical clocks."""
 DATA = ("value", "old", "answer")
 HOST_AND_PORT = r"""^\W["'][^,]+["'], ?\d+"""
 MAX_ENTRIES = 5_000_000
@@ -113,7 +115,10 @@ class Translator:
                 if name in part.columns
             ]
             columns[name] = deduplicate(scatter(own, len(rows)))
-        return Events(rows[order], columns)
+        continues_line = np.diff(rows[order], prepend=-1) == 0
+        for batch, at in zip(batches, positions, strict=False):
+            continues_line[at] &= _has_one_timestamp(batch)
+        return mark_same_line(Events(rows[order], columns), continues_line)
 
     def _translate(self, batch: Batch, batches: Sequence[Batch]) -> Events:
         size = len(batch.rows)
@@ -287,6 +292,25 @@ class Translator:
                 raise self.log.lacking(
                     batch.rows[~is_given], summary, batch.line.at, how_to_give(fields[0])
                 )
+
+
+def _has_one_timestamp(batch: Batch) -> bool:
+    """Whether all events of a line take their logical clocks from the same place in it."""
+    settings = {
+        tuple(str(clause.settings.get(clock)) for clock in CLOCKS) for clause in batch.line.clauses
+    }
+    has_items = not np.diff(batch.rows).all()
+    is_in_template = not {*batch.line.placeholders, *batch.clause.settings}.isdisjoint(CLOCKS)
+    return len(settings) == 1 and not (has_items and is_in_template)
+
+
+def mark_same_line(events: Events, continues_line: Bool) -> Events:
+    """Marks some more events as sharing the tick of the one before them, if there are clocks."""
+    if events.columns.keys().isdisjoint(CLOCKS) or not continues_line.any():
+        return events
+    marks = Values.constant(1, len(events.rows)).only(continues_line)
+    marks = marks.or_else(events.column(SAME_LINE))
+    return replace(events, columns={**events.columns, SAME_LINE: deduplicate(marks)})
 
 
 def select(events: Events, chosen: Int64) -> Events:

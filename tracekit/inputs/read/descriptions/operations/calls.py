@@ -17,7 +17,13 @@ from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, select
+from tracekit.inputs.read.descriptions.events import (
+    INSTANT,
+    ORIGIN,
+    WHOLE,
+    mark_same_line,
+    select,
+)
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, latest
 from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.blanks import WRITES
@@ -158,7 +164,7 @@ def _split_instant(events: Events) -> Events:
     columns |= {
         name: columns[name].only(~rows) for name, rows in lacking.items() if name in columns
     }
-    return replace(events, rows=events.rows[origins], columns=columns)
+    return mark_same_line(replace(events, rows=events.rows[origins], columns=columns), is_response)
 
 
 def _note_calls(events: Events, log: DescribedLog, calls: Int64) -> None:

@@ -70,6 +70,7 @@ from tracekit.trace.trace import (
     CSV_METADATA,
     DIGITS,
     OUTCOME_WORD,
+    SAME_LINE,
     VALUE_SPELLING,
     Trace,
 )
@@ -80,7 +81,7 @@ NAME = "tracekit-csv"
 PRINTED_ITEM = r"""-?\d+|'[^'"\\]*'"""
 PRINTED_VECTOR = r'"?\[ *\d+ +\d'
 EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
-OWN_COLUMNS = (CSV_ESCAPED, CSV_METADATA, OUTCOME_WORD)
+OWN_COLUMNS = (CSV_ESCAPED, CSV_METADATA, OUTCOME_WORD, SAME_LINE)
 MAX_HEADER = 1 << 20
 INTEGER = r"^-?(0|[1-9][0-9]{0,18})$"
 NUMBER = r"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$|^-?inf$|^nan$"
