@@ -67,4 +67,5 @@ class SharedLines:
         receives = np.flatnonzero(kind[self.rows] == Kind.RECEIVE)
         next_receive = np.searchsorted(receives, positions)
         is_in_line = concat(self.first[receives], -1)[next_receive] == self.first
-        return self.before[is_in_line]
+        early: Int64 = self.before[is_in_line]
+        return early

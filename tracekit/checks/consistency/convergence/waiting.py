@@ -37,8 +37,9 @@ def explain_missing_times(execution: Execution) -> CheckResult | None:
 
     # Times that fall in the recorded order prove an error, but do not bound it.
     calls = np.flatnonzero(is_call)
-    index = trace.columns["index"].array
-    calls = calls[order_by(index[calls], clock.array[calls])]
+    index = trace.get("index")
+    assert index is not None, "otherwise the times would order the calls"
+    calls = calls[order_by(index.array[calls], clock.array[calls])]
     times = clock.array[calls]
     falls = np.maximum.accumulate(times) - times
     clients = unique(trace.process[calls])
@@ -62,9 +63,9 @@ def measure_wait(execution: Execution, settle_ns: int) -> int:
     """
     real_time = execution.operations.real_time
     wait = settle_ns + (real_time.skew_ns or 0)
-    if real_time.column != "time_ns":
+    clock = execution.trace.get("time_ns")
+    if clock is None or real_time.column != "time_ns":
         return wait
-    clock = execution.trace.columns["time_ns"]
     times = clock.array[clock.filled & client_rows(execution.trace)]
     resolution = measure_precision(times) if (times % MINUTE_NS).any() else MINUTE_NS
     return wait + -wait % resolution
