@@ -38,6 +38,7 @@ from tracekit.checks.clock.runs import judge_each_run
 from tracekit.checks.clock.timed import may_have_learned
 from tracekit.checks.clock.unpaired import count_sends
 from tracekit.checks.rules.facts import Facts, expand_ranges
+from tracekit.checks.rules.gaps import logging_of
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
@@ -336,7 +337,7 @@ class VectorClocks(CountingClocks):
         errors = self._judged
         is_own = errors.component == self.trace.process[errors.at]
         rows: Int64 = errors.at[errors.doubtful & is_own]
-        if not len(rows) or not self.trace.run.is_described:
+        if not len(rows) or not logging_of(self.trace).omits_events:
             return rows[:0]
         # A receive that only takes its own count from its message may have failed to tick.
         brought = self.brought(rows, self.trace.process[rows].astype(np.int64))
