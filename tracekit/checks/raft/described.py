@@ -52,12 +52,16 @@ class DescribedLogs:
         self._leaders = self.raft.leaders.first("term").by("term")
         self._writes = logs.changes[logs.changes.listed > 0]
 
-    def keep_proven(self, finding: Finding, prove: Callable[[], Bool] | None) -> Finding:
+    def keep_proven(
+        self, finding: Finding, prove: Callable[[], Bool] | None, needs_roles: bool
+    ) -> Finding:
         """Withdraws the violations that lines without a template may explain.
 
         prove: returns which cases no such line explains. By default, those are the certain ones.
+        needs_roles: whether the rule depends on the servers' roles and terms, or only on their logs.
         """
-        if self.raft.gaps.declared_complete and not self.omission:
+        omission = self.omission if needs_roles else self._omitted_changes
+        if self.raft.gaps.declared_complete and not omission:
             return finding
         if prove is None:
             proven = list(finding.certain())
@@ -72,12 +76,12 @@ class DescribedLogs:
         caveat = UNLESS_COMPLETE
         if self.clock is None:
             caveat = caveat.reworded(f"{caveat} Times in the logs may also settle it.")
-        why = self.omission or caveat.after_finding(suspected.summary)
+        why = omission or caveat.after_finding(suspected.summary)
         return replace(
             finding,
             broken=(),
             reasons=(*finding.reasons, why),
-            suspected=() if self.omission else (suspected,),
+            suspected=() if omission else (suspected,),
         )
 
     # What the description leaves out
@@ -92,6 +96,13 @@ class DescribedLogs:
         by_leaders = np.flatnonzero(steps & raft.leads)
         if not self.shows_followers and not self.is_in_term(by_leaders).all():
             return _ask_for("a leader steps down", "`follower`")
+        return self._omitted_changes
+
+    @cached_property
+    def _omitted_changes(self) -> Statement | None:
+        """Like `omission`, but only for the lines that change a log."""
+        if self.omitted_writes:
+            return self.omitted_writes
         if (self.logs.changes.agrees < 0).any() or self._requests_contradict_logs:
             return _ask_for("the logs change in other ways", "`entry`, `truncate` or `install`")
         return None

@@ -80,12 +80,14 @@ class Raft(ServerStates):
         """What the logs prove, if the user has chosen which lines to read."""
         return DescribedLogs(self.logs)
 
-    def keep_proven(self, finding: Finding, prove: Callable[[], Bool] | None = None) -> Finding:
+    def keep_proven(
+        self, finding: Finding, prove: Callable[[], Bool] | None = None, *, needs_roles: bool = True
+    ) -> Finding:
         """Allows for the lines that a description leaves out. See `DescribedLogs.keep_proven`."""
         if not self.logging.omits_events:
             return finding
         if len(finding.broken):
-            return self.described.keep_proven(finding, prove)
+            return self.described.keep_proven(finding, prove, needs_roles)
         if "raft.log_from" in self.trace and self.described.omitted_writes:
             return replace(finding, reasons=(*finding.reasons, self.described.omitted_writes))
         return finding

@@ -265,7 +265,8 @@ def log_matching(raft: Raft) -> Finding:
     logs_per_group = raft.sections.count_distinct(raft.process[changed], changed)
     has_several_logs = raft.sections.agree(logs_per_group > 1)
     examined = finding.examined if has_several_logs or len(finding.broken) else 0
-    return raft.keep_proven(replace(finding, certain=certain_mismatches, examined=examined))
+    finding = replace(finding, certain=certain_mismatches, examined=examined)
+    return raft.keep_proven(finding, needs_roles=False)
 
 
 def _describe_mismatch(raft: Raft, entries: Entries) -> Violation:
@@ -398,7 +399,7 @@ def commit_stability(raft: Raft) -> Finding:
         reasons=_doubt_commits_beyond_logs(raft),
         rests_on=logs.rests_on,
     )
-    return raft.keep_proven(finding, prove)
+    return raft.keep_proven(finding, prove, needs_roles=False)
 
 
 def _doubt_commits_beyond_logs(raft: Raft) -> tuple[Statement, ...]:

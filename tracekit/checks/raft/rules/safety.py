@@ -454,7 +454,7 @@ def _compare_entries(raft: Raft, by_applied: bool) -> Finding:
         by_index = entries[is_own | is_shown].per("group", "index")
         return by_index.where(by_index.differ("term", "command"))
 
-    return raft.keep_proven(replace(finding, certain=confirmed))
+    return raft.keep_proven(replace(finding, certain=confirmed), needs_roles=False)
 
 
 def _compares_applied_entries(raft: Raft) -> bool:
