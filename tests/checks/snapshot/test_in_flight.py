@@ -102,6 +102,11 @@ def test_a_wrong_total_is_not_reported_twice(judge, note):
     assert anomalies(result) == ["total-not-conserved"]
 
 
+@pytest.mark.parametrize("note", NOTES[1::2])
+def test_a_sum_that_lacks_a_message_still_under_way_is_unknown(judge, note):
+    assert judge(WHOLE[:-1], note, "record total=20").verdict.name == "UNKNOWN"
+
+
 AT_EXIT = ["b pays a 3 as m1", "a gets 3 from b as m1", "a saves 10", "b saves 7"]
 NO_PEER = ["b pays a 3 as m1", "b pays somebody 4 in m2", *WHOLE[2:-1]]
 

@@ -490,10 +490,10 @@ class Snapshots(Timeline):
         results of finished snapshots, unless it has several and those lines come late.
         """
         none = np.empty(0, np.int64)
-        channels = self.notes["channel_recorded"]
+        channel_states = np.flatnonzero(self.named(CHANNEL_STATE))
         if not self.trace.run.is_described or self.gaps.declared_complete:
             return none
-        if len(self.notes["marker_received"]) or self.is_reported(channels.at).all():
+        if len(self.notes["marker_received"]) or self.is_reported(channel_states).all():
             return none
 
         states = self.notes["sender_recorded"]
