@@ -49,12 +49,15 @@ def record(subject, view, layout, seed, bug=""):
 
 
 def find_proven_run(subject, view, layout, bugs, number=0):
-    """Returns the rows and proofs of the first run that proves its bug, or None."""
+    """Returns the rows and proofs of the first run that proves its bug, or None.
+
+    After one round of the layouts, runs end at their first proof: a bug that shows only once is the
+    easiest to miss.
+    """
     for bug, attempt in product(bugs, range(ATTEMPTS)):
         rows = record(subject, view, layout, number * ATTEMPTS + attempt, bug)
         if not any(subject.judge(rows)):
             continue
-        # A bug that shows only once is the easiest to miss.
         if subject.judges_prefixes and number >= len(FILES):
             rows = cut_after_first_proof(subject, rows)
         return rows, set(subject.judge(rows))
@@ -75,7 +78,7 @@ def analyze(folder, rows, view, layout):
 
 @pytest.mark.sweep(quick=2, slow=120)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
-@pytest.mark.parametrize("number", range(12))
+@pytest.mark.parametrize("number", range(18))
 def test_a_proven_bug_never_passes(name, view_name, number, tmp_path):
     subject = SUBJECTS[name]
     view = subject.views[view_name]
