@@ -106,7 +106,8 @@ def test_a_correct_run_is_never_accused(name, view_name, number, tmp_path):
 
     result = analyze(tmp_path, rows, view, layout)
     assert not [violation.summary for check in result.checks for violation in check.violations]
-    assert result.exit_code in (PASSED, UNKNOWN)
+    # A restart that is not logged looks like a bug, but proves none.
+    assert result.exit_code in ((PASSED, UNKNOWN) if layout.restarts == "unlogged" else (PASSED,))
 
 
 @pytest.mark.sweep(quick=1)
