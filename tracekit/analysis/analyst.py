@@ -18,8 +18,10 @@ from tracekit.analysis.parts.engines import Progress
 from tracekit.analysis.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
 from tracekit.analysis.progress.check import with_summary
 from tracekit.analysis.rechecks.unused_templates import (
+    blame_template,
     declares_all,
-    require_violation,
+    is_worth_reporting,
+    weigh_or_raise,
     weigh_unused,
 )
 from tracekit.analysis.result import RunResult, TraceSummary
@@ -267,7 +269,7 @@ class Analyst:
 
         is_stopped: whether the user has pressed Ctrl-C. The remaining runs are then `unchecked`.
 
-        Raises TracekitError TK212 if a template is unused and no run has a certain violation.
+        Raises TracekitError TK212 if a template is unused and no run `is_worth_reporting`.
         """
         results = self._check_series(runs, config, command, progress, is_stopped)
         if self._unused:
@@ -276,13 +278,14 @@ class Analyst:
                 if isinstance(result, RunResult) and not self.for_report:
                     result = replace(result, execution=None)
                 held_back.append((paths, result))
-                if isinstance(result, RunResult) and result.violations:
+                if isinstance(result, RunResult) and is_worth_reporting(result, self._unused):
                     break
             else:
-                stalls = (one.stall for _, one in held_back if isinstance(one, RunResult))
-                stall = next(filter(None, stalls), None)
-                self._quote_logs(self._unused[0].error, self._files.paths, stall)
-                raise self._unused[0].error
+                checked = [one for _, one in held_back if isinstance(one, RunResult)]
+                stall = next((one.stall for one in checked if one.stall), None)
+                error = blame_template(self._unused[0], checked)
+                self._quote_logs(error, self._files.paths, stall)
+                raise error
             yield from held_back
         yield from results
 
@@ -438,11 +441,11 @@ class Analyst:
     ) -> RunResult:
         """Checks one of the runs that `read` has returned.
 
-        Raises like `tracekit.analysis.whole.analyze` and `require_violation`.
+        Raises like `tracekit.analysis.whole.analyze` and `weigh_or_raise`.
         """
         result = self._check(trace, settings, options, progress)
         try:
-            return require_violation(result, self._unused, declares_all(trace))
+            return weigh_or_raise(result, self._unused, declares_all(trace))
         except TracekitError as error:
             self._quote_logs(error, self._files.paths, result.stall)
             raise

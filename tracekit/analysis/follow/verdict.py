@@ -24,7 +24,7 @@ from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.windows import Windows
-from tracekit.analysis.rechecks.unused_templates import declares_all, require_violation
+from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_or_raise
 from tracekit.analysis.request import Request
 from tracekit.analysis.result import RunResult, SplitSummary, TraceSummary
 from tracekit.analysis.summary.unread import add_lines
@@ -55,7 +55,7 @@ def final_result(checker: Checker, stalls: StallWatch, is_cut_short: bool) -> Ru
     is_complete = checker.settings.complete or any(
         declares_all(log.sample) for log in logs if log.summary
     )
-    return require_violation(result, unused, is_complete)
+    return weigh_or_raise(result, unused, is_complete)
 
 
 def _judge_rest(checker: Checker, is_cut_short: bool) -> RunResult:

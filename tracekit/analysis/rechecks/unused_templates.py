@@ -13,6 +13,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.verdicts.doubts import Doubt, apply_doubts
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clean
+from tracekit.errors import TracekitError
 from tracekit.results import Verdict
 from tracekit.trace.trace import Trace
 
@@ -28,7 +29,6 @@ CONTRADICTIONS = (
     "atomic-commit.agreement",
 )
 """The checks that two recorded events violate, whatever happened between them."""
-STEP = "correct the template, or add ? to its verb if a run may lack such lines"
 
 
 def declares_all(trace: Trace) -> bool:
@@ -36,14 +36,36 @@ def declares_all(trace: Trace) -> bool:
     return any(ends.get("all") for ends in trace.run.coverage.values())
 
 
-def require_violation(
+def weigh_or_raise(
     result: RunResult, unused: Sequence[UnusedTemplate], is_complete: bool
 ) -> RunResult:
-    """Weighs the result of the only run. Raises TracekitError TK212 unless a violation stands."""
+    """Weighs the result of the only run. Raises TracekitError TK212 unless `is_worth_reporting`."""
     result = weigh_unused(result, unused, is_complete)
-    if unused and not result.violations:
-        raise unused[0].error
+    if unused and not is_worth_reporting(result, unused):
+        raise blame_template(unused[0], [result])
     return result
+
+
+def is_worth_reporting(result: RunResult, unused: Sequence[UnusedTemplate]) -> bool:
+    """Whether a weighed result has a violation, or is undecided through no fault of a template."""
+    if result.violations:
+        return True
+    is_undecided = any(check.verdict is Verdict.UNKNOWN for check in result.required)
+    return is_undecided and all(template.is_absent for template in unused)
+
+
+def blame_template(template: UnusedTemplate, results: Sequence[RunResult]) -> TracekitError:
+    """Returns the error TK212, with the first violation that the weighed results suspect."""
+    error = template.error
+    for result in results:
+        # The error's note tells the story of a stall.
+        checks = [check for check in result.required if check.check != "progress"]
+        checks.sort(key=lambda check: check.position)
+        if suspects := [suspect for check in checks for suspect in check.suspected]:
+            suspicion = clean(f"suspected, if the templates are right: {suspects[0].summary}")
+            error.found = "\n".join(filter(None, [error.found, suspicion]))
+            break
+    return error
 
 
 def weigh_unused(
@@ -65,11 +87,14 @@ def weigh_unused(
             ]
         elif check.verdict is Verdict.HOLDS and check.required:
             culprits = own
+        elif check.verdict is Verdict.UNKNOWN and check.required:
+            culprits = [template for template in own if template.is_absent]
         else:
             continue
         if culprits:
             sentence = clean(f"a template matches no line: {culprits[0].line}")
-            doubts.append(Doubt(check, Statement(Why.OPEN_QUESTION, sentence), (STEP,)))
+            steps = tuple(template.advice for template in culprits)
+            doubts.append(Doubt(check, Statement(Why.OPEN_QUESTION, sentence), steps))
     return replace(result, checks=tuple(apply_doubts(doubts, result.checks).values()))
 
 

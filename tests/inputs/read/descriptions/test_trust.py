@@ -38,7 +38,7 @@ WON = "won {term} => leader"
     ("a", ["a => ignore"], ["no line has a verb that makes an event"]),
     ("a", ["a" * 2000 + " => event"], ["too long"]),
     ("a", ["take {lock} => grant", "drop => release"], ["`release` needs the field `lock`"]),
-    ("up / n1 led term 2", [LEADER], ["TK212", "run.log:2 n1 led term 2", "=> leader?"]),
+    ("up / n1 led term 2", [LEADER], ["TK212", "run.log:2 n1 led term 2", "leave the template out"]),
     ("n1 leads term 2", ["leads => ignore", LEADER], ["an earlier template takes such lines"]),
     ("n1 leads term two", [LEADER], ["TK213", '`term` is "two"', "run.log:1"]),
     ("n1 leads term 99999999999999999999", [LEADER], ["not a whole number"]),

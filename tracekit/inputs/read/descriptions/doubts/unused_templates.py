@@ -15,8 +15,8 @@ from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.descriptions.matching.templates import compile_line, fixed_words
 from tracekit.inputs.read.language.description import Description
-from tracekit.inputs.read.language.line import PART, Line
-from tracekit.inputs.read.language.verbs import DIRECTIVES
+from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
+from tracekit.inputs.read.language.verbs import DIRECTIVES, IGNORE
 from tracekit.inputs.read.records.selectors import parse_selector
 from tracekit.trace.provenance.accounts import Account, TemplateUse
 
@@ -24,6 +24,7 @@ STEM = 4
 """Words are alike if they begin with the same this many letters, as "voted" and "votes" do."""
 MIN_SIMILARITY = 0.75
 """How similar a misspelled word is to the right one, as "led" is to "leads"."""
+LEAVE_OUT = "if this run has no such lines, leave the template out, or see: tracekit explain TK212"
 
 
 @immutable
@@ -34,11 +35,20 @@ class UnusedTemplate:
     ----------
     error: what to raise unless there is a violation that such events could not excuse.
     has_twin: whether one of its verbs occurs through another template.
+    is_absent: whether the other templates match all lines, so that it cannot have missed one.
     """
 
     line: Line
     error: TracekitError
     has_twin: bool
+    is_absent: bool
+
+    @property
+    def advice(self) -> str:
+        """What to do about it."""
+        if self.is_absent:
+            return _offer_optional(self.line)
+        return f"correct the template; {LEAVE_OUT}"
 
 
 def require_matches(lines: Sequence[Line], accounts: Iterable[Account]) -> None:
@@ -53,21 +63,26 @@ def find_unused(lines: Sequence[Line], accounts: Iterable[Account]) -> list[Unus
     Raises TracekitError TK212 for one that seems misspelled, or that says how to read other lines.
     """
     uses = defaultdict(list)
+    unmatched = 0
     for account in accounts:
+        unmatched += account.not_understood if account.templates else 0
         for use in account.templates:
             uses[use.line].append(use)
     description = Description(tuple(lines))
     used = [line for line in lines if any(use.count for use in uses[str(line)])]
+    ignores_rest = any(line.template == EVERY_LINE and line.has(IGNORE) for line in used)
+    is_absent = bool(used) and not unmatched and not ignores_rest
     unused = []
     for line in lines:
         if line.is_optional or line in used:
             continue
-        missed = [use for use in uses[str(line)] if _is_meant_for(line, use.example, description)]
-        error = _matches_nothing(line, missed or uses[str(line)], description)
+        fits = _matches if is_absent else _is_meant_for
+        missed = [use for use in uses[str(line)] if fits(line, use.example, description)]
+        error = _matches_nothing(line, missed or uses[str(line)], description, is_absent)
         if missed or any(map(line.has, DIRECTIVES)):
             raise error
         has_twin = any(other.has(clause.name) for other in used for clause in line.clauses)
-        unused.append(UnusedTemplate(line, error, has_twin))
+        unused.append(UnusedTemplate(line, error, has_twin, is_absent))
     return unused
 
 
@@ -103,7 +118,7 @@ def _may_mean(word: str, other: str, following: str) -> bool:
 
 
 def _matches_nothing(
-    line: Line, uses: Sequence[TemplateUse], description: Description
+    line: Line, uses: Sequence[TemplateUse], description: Description, is_absent: bool
 ) -> TracekitError:
     nearest = max(
         (use for use in uses if use.place),
@@ -123,14 +138,21 @@ def _matches_nothing(
             "an earlier template takes such lines; put this one first, "
             "or give that one both verbs: => VERB; VERB"
         )
-    optional = re.sub(r"^[^\s;]+", r"\g<0>?", line.meaning)
+    # A question mark says that the log would show such events, so a wrong template would hide them.
+    otherwise = _offer_optional(line) if is_absent else LEAVE_OUT
     return TracekitError(
         "TK212",
         "the template matches no line",
         at=line.at,
         found=clean(f"the nearest is {nearest.place}  {nearest.example}") if nearest else None,
-        help=f"{advice}\nif a run may lack such lines, add a question mark: => {clean(optional)}",
+        help=f"{advice}\n{otherwise}",
     )
+
+
+def _offer_optional(line: Line) -> str:
+    """Says how to make a template optional."""
+    optional = re.sub(r"^[^\s;]+", r"\g<0>?", line.meaning)
+    return f"if a run may lack such lines, add a question mark: => {clean(optional)}"
 
 
 def closeness(line: Line, text: str) -> tuple[int, float]:
