@@ -29,6 +29,9 @@ read."""
 ONE_LINE_CALLS = "tracekit.one_line_calls"
 """A key of `Run.other`. It marks a run in which a response that names its function is a whole call,
 and no sign of a lost request."""
+NO_TXN = "tracekit.no_txn"
+"""A key of `Run.other`. It marks a run whose votes and decisions name no transaction, and were all
+assigned to one."""
 UNLINKED = "tracekit.unlinked"
 """A key of `Run.other`. It marks a log that awaits the others of its run; see
 `tracekit.inputs.read.descriptions.linking.run`."""

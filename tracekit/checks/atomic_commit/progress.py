@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, difference, isin, order_by
 from tracekit.base.words import listed
+from tracekit.checks.atomic_commit.rounds import guess_one_transaction
 from tracekit.checks.atomic_commit.transactions import (
     ABORT,
     COMMIT,
@@ -30,6 +31,9 @@ LABEL = r"(?i:t|tx\w*|trans\w*|[gtx]?id|order)\W{0,4}"
 def find_work(execution: Execution) -> Iterator[Work]:
     """Yields the yes votes. Each waits by itself, since others may pass a blocked transaction."""
     transactions = execution.derive(Transactions)
+    guess = guess_one_transaction(transactions)
+    if guess and guess.alternatives:
+        return  # The first round's decision would close the votes of all.
     if len(transactions.yes_votes) and not transactions.doubts(DECISION):
         yield _Votes(transactions).as_work()
 

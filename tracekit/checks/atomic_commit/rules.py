@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from functools import partial
+from dataclasses import replace
+from functools import partial, wraps
 from typing import Any
 
 import numpy as np
@@ -24,6 +25,7 @@ from tracekit.checks.atomic_commit.knowledge import (
     repeats,
     would_record,
 )
+from tracekit.checks.atomic_commit.rounds import guess_one_transaction
 from tracekit.checks.atomic_commit.transactions import (
     ABORT,
     COMMIT,
@@ -44,7 +46,24 @@ from tracekit.order.precedence.real_time import physical_clock
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
-commit_rule = partial(rule, Transactions, domain="commit")
+Rule = Callable[[Transactions], Finding]
+
+
+def commit_rule(name: str, unit: str, **more: Any) -> Callable[[Rule], object]:
+    """Registers a rule whose verdict rests on how the events are divided into transactions."""
+
+    def register(function: Rule) -> object:
+        @wraps(function)
+        def judge(transactions: Transactions) -> Finding:
+            finding = function(transactions)
+            if guess := guess_one_transaction(transactions):
+                return replace(finding, rests_on=(guess, *finding.rests_on))
+            return finding
+
+        return rule(Transactions, name, unit, domain="commit", **more)(judge)
+
+    return register
+
 
 # 7.3: each process has one of two votes, yes or no, and can reach one of two decisions, commit or
 # abort

@@ -11,7 +11,6 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import concat
-from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.times.columns import Times
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
@@ -44,8 +43,7 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.order.precedence.real_time import break_ties
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.join import without_line_order
-from tracekit.trace.provenance.guesses import Guess
-from tracekit.trace.run import DESCRIBED, ONE_LINE_CALLS, UNLINKED, Run
+from tracekit.trace.run import DESCRIBED, NO_TXN, ONE_LINE_CALLS, UNLINKED, Run
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
@@ -96,13 +94,6 @@ def build_run(
         columns["commit.participants"] = (
             columns["process"].only(columns["commit.vote"].present).map(lambda name: [name])
         )
-    if "commit.txn" in columns and not any(
-        "commit.txn" in description.evidence_of(*own) for own in description.events
-    ):
-        evidence = (
-            "no `txn` is given; a line that starts each one can count them: => header txn={#}"
-        )
-        guesses.made.append(Guess(Assumed.READER, "there is one transaction", evidence, "txn=1"))
 
     guesses.mapping = replace(guesses.mapping, run=run, processes=())
     reader = ColumnReader(LogTable(log.numbers, pa.nulls(len(log)), {}), Rejects(log.name), guesses)
@@ -196,6 +187,9 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
     )
     if any("f" in clause.verb.constants for _, clause in description.events):
         marks[ONE_LINE_CALLS] = True
+    evidence = description.evidence
+    if "commit.txn" not in evidence and not evidence.isdisjoint(("commit.vote", "commit.decision")):
+        marks[NO_TXN] = True
     return replace(run, repeats=repeats, other={**run.other, **marks})
 
 
