@@ -16,7 +16,7 @@ from dataclasses import KW_ONLY
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.arrays import Bool, Int64, concat, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.smr.machines import Machines
@@ -24,10 +24,12 @@ from tracekit.english.grammar import UP_TO
 from tracekit.execution import Execution
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.smr import OF_TERM
 
 GIVE_RANGE = "give its range, as in `apply index={first}..{last}` or `index={previous}+1..{last}`"
 
 _NO_COMMAND = re.compile(r"""=>.*\bcommand=(?:\{index\}|[^\s{"']+|["'][^{"']*["'])(?:[\s;]|$)""")
+LAST_APPLIED = re.compile(r"(?i)last[ _-]?applied")
 _NESTED = r'"[^"]*"|[\[({][^\[\](){}]*[\])}]'
 MAX_DEPTH = 3
 
@@ -71,7 +73,7 @@ def find_spans(execution: Execution) -> Spans:
             first = np.where(is_counted, counted[0], first)
             last = np.where(is_counted, counted[1], last)
             before = np.where(before < 0, -1, np.roll(last, 1))
-        elif _tells_only_progress(machines.trace):
+        elif _tells_only_progress(machines.trace) or _moves_in_steps(machines, jumps):
             is_open = lacks_range
     return Spans(
         at=steps.at,
@@ -109,10 +111,42 @@ def count_overlaps(spans: Spans, others: Spans) -> Int64:
 
 def _tells_only_progress(trace: Trace) -> bool:
     """Whether a template reads like "applied through 5", or none names a command."""
-    uses = (use for account in trace.whole.accounts for use in account.templates)
-    lines = [use.line for use in uses if "apply" in use.verbs]
+    lines = _applying(trace)
     names_no_command = bool(lines) and all(map(_NO_COMMAND.search, lines))
     return names_no_command or any(map(UP_TO.search, lines))
+
+
+def _moves_in_steps(machines: Machines, jumps: Bool) -> bool:
+    """Whether lines that give a term but no command may only say how far a replica has come.
+
+    They do not if one replica jumps while the others log every index.
+    """
+    steps = machines.steps
+    is_term = machines.texts("smr.command", lambda text: text.startswith(OF_TERM))[steps.at] > 0
+    lines = _applying(machines.trace)
+    gives_term_as_command = any("command={term}" in line for line in lines)
+    if not (gives_term_as_command or is_term[machines.applied].all()):
+        return False
+    if machines.trace.has_other_parts or any(map(LAST_APPLIED.search, lines)):
+        return True
+
+    before = machines.index_before
+    is_first = concat(True, np.diff(steps.replica) != 0)
+    resumes = (before < 0) & ~is_first
+    # A term may begin with a no-op, which nobody logs.
+    begins_term = is_first | (steps.command != np.roll(steps.command, 1))
+    passes_no_op = begins_term & (steps.index == np.maximum(before, 0) + 2)
+    jumpers = unique(steps.replica[jumps & ~resumes & ~passes_no_op])
+    if len(jumpers) != 1:
+        return len(jumpers) > 1
+    goes_on = machines.applied & (before >= 0)
+    return bool((steps.replica[goes_on] == jumpers[0]).all())
+
+
+def _applying(trace: Trace) -> list[str]:
+    """Returns the descriptions of the lines that apply commands."""
+    uses = (use for account in trace.whole.accounts for use in account.templates)
+    return [use.line for use in uses if "apply" in use.verbs]
 
 
 def _match_lists(machines: Machines, lacks_range: Bool) -> tuple[Int64, Int64] | None:

@@ -207,3 +207,50 @@ def test_the_term_of_a_header_has_no_bearing_on_commands(command, expected):
     lines.append("{process} commits {index} => commit")
     options = "--check smr.slot-agreement"
     assert verdict(log + " / b commits 1", *lines, options=options) == expected
+
+
+def moves(word, **indexes):
+    """Returns lines without commands. A term lasts for ten indexes."""
+    return " / ".join(
+        f"{process} {word} {index} of term {index // 10 + 1}"
+        for process, own in indexes.items()
+        for index in own
+    )
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("verb", ["apply", "apply command={term}"])
+@pytest.mark.parametrize(
+    ("word", "indexes", "expected"),
+    [
+        ("reached", {"a": [2, 3, 6], "b": [1, 4, 6]}, UNKNOWN),
+        ("reached", {"a": [2, 4, 6], "b": [2, 6]}, UNKNOWN),
+        ("reached", {"a": [1, 2, 3, 4], "b": [1, 4], "c": [3, 4]}, UNKNOWN),
+        ("reached", {"a": [2], "b": [1, 4]}, UNKNOWN),
+        ("lastApplied", {"a": [1, 2, 3, 4], "b": [1, 4]}, UNKNOWN),
+        ("lastApplied", {"a": [1, 2, 3], "b": [1, 2, 3]}, HOLDS),
+        ("reached", {"a": [1, 2, 3, 4], "b": [1, 2, 4]}, VIOLATED),
+        ("reached", {"a": [*range(2, 10), 11, 12, 13], "b": [*range(2, 10), 11, 13]}, VIOLATED),
+    ],
+)
+def test_steps_without_commands_may_be_batches(word, indexes, expected, verb):
+    line = f"{{process}} {word} {{index}} of term {{term}} => {verb}"
+    assert verdict(moves(word, **indexes), line, options="--complete") == expected
+
+
+@pytest.mark.slow
+def test_steps_hide_neither_another_term_nor_a_skipped_command():
+    log = moves("lastApplied", a=[2, 3, 6], b=[1, 4, 6])
+    line = "{process} lastApplied {index} of term {term} => apply"
+    assert verdict(log + "0", line) == VIOLATED
+    assert verdict(log, line + " index={index}..{index}", options="--complete") == VIOLATED
+    named = f"{applies('a', [1, 2, 4])} / {applies('b', [1, 3, 4])}"
+    assert verdict(named, APPLY, options="--complete") == VIOLATED
+
+
+@pytest.mark.slow
+def test_a_part_in_which_only_one_replica_jumps_does_not_accuse_it(monkeypatch):
+    log = moves("reached", a=[1, *range(5, 200)], b=[*range(1, 192), 195])
+    line = "{process} reached {index} of term {term} => apply"
+    force_parts(monkeypatch, 100, 1500)
+    assert verdict(log, line, options="--complete") == UNKNOWN
