@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.inputs.open.encodings import GARBAGE
@@ -71,7 +72,14 @@ class Damage:
         are_records: if given, a seam counts only if a record follows it.
         after: matches what may come before a seam.
         """
-        return self._with_seam(texts, are_records, after, self._short_starts)
+        is_glued = self._with_seam(texts, are_records, after, self._short_starts)
+        if is_glued.any() and self._timed_starts != self._short_starts:
+            # Among timed lines, the others are mostly the further rows of a message. Those break
+            # off anywhere, so they are also found in the middle of whole lines.
+            is_timed = is_glued & hold_any([f"^{_UP_TO_TIME.pattern}"], texts)
+            timed = texts.filter(is_timed)
+            is_glued[is_timed] = self._with_seam(timed, are_records, after, self._timed_starts)
+        return is_glued
 
     def find_joined(self, texts: pa.Array, are_records: AreRecords) -> Bool:
         """Returns in which lines a blank is followed by another record.
@@ -87,6 +95,15 @@ class Damage:
     def split(self, texts: pa.Array, after: str = GLUE) -> Seams:
         """Cuts the lines that have a seam in two."""
         return _split(texts, after, self._short_starts)
+
+    def break_at_seams(self, texts: pa.Array) -> pa.Array:
+        """Puts a line feed at each seam."""
+        return pc.replace_substring_regex(texts, f"({GLUE})({self._short_starts})", "\\1\n\\2")
+
+    def run_into_lines(self, texts: pa.Array) -> Bool:
+        """Returns in which strings a line starts within the first word."""
+        starts = [rf"^\w+?\B(?:{self._short_starts})"] if self._short_starts else []
+        return hold_any(starts, texts)
 
     def start_like_lines(self, texts: pa.Array) -> Bool:
         """Returns which strings start as a line does, and are more than a time."""
@@ -180,7 +197,8 @@ def _start_of(line: str) -> _Start:
         long = short + _escape(next_word, r"\d+") + "[^A-Za-z]" if next_word else ""
         return _Start(short, long, is_timed=True)
     words = _FIRST_WORDS.match(line)
-    if not words or not re.search(r"[^\W\d]", words[0]):
+    continues_message = line.startswith(tuple(",;:)]}"))
+    if not words or continues_message or not re.search(r"[^\W\d]", words[0]):
         return _Start()
     return _Start(_escape(words[0], r"\d+") + ("" if words[1] else "$"))
 

@@ -24,6 +24,7 @@ from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, sca
 from tracekit.inputs.read.descriptions.matching.templates import (
     MIN_STEM,
     Expressions,
+    compile_across_seams,
     compile_line,
     find_quoted,
     fixed_words,
@@ -243,12 +244,16 @@ class Matcher:
         if line.has(IGNORE) or not len(texts) or not self.log.has_lines:
             return np.zeros(len(texts), np.bool_)
         has_seam = self.damage.find_glued(texts)
+        if has_seam.any():
+            broken = self.damage.break_at_seams(texts.filter(has_seam))
+            has_seam[has_seam] = ~compile_across_seams(line, self.description).found_in(broken)
         last = line.placeholders[-1] if line.placeholders else "time"
         if line.template.endswith(f"{{{last}}}") and not TIME_FIELD.fullmatch(last):
             longer = np.flatnonzero(numbers_of(pc.binary_length(groups[-1])))
             value, behind = (group.take(longer) for group in groups[-2:])
             ends = pc.binary_join_element_wise(value, behind, pa.scalar("", behind.type))
             has_seam[longer] |= self.damage.start_like_lines(ends)
+            has_seam[longer] |= self.damage.run_into_lines(ends)
         return has_seam
 
     def _match_again(

@@ -117,6 +117,24 @@ def compile_line(
     )
 
 
+def compile_across_seams(line: Line, description: Description) -> Expression:
+    """Matches a line with a line feed at each seam, if the template itself accounts for them all.
+
+    It does for a seam within its fixed text, before a ``{}``, or between placeholders that touch.
+    """
+    parts = parts_of(line)
+    forms = forms_of(line, description)
+    pieces = []
+    for position, part in enumerate(parts):
+        follows_value = parts[position - 1]["slot"] is not None
+        may_start_line = part["slot"] == "" or (part["slot"] and follows_value)
+        if position and (part["text"] or may_start_line):
+            pieces.append(r"\n?")
+        pieces.append(translate_part(parts, position, forms))
+    body = re.sub(r"\(\?P<_\d+>", "(?:", "".join(pieces))
+    return Expression(f"^.*{body}.*$", ())
+
+
 def parts_of(line: Line) -> list[Part]:
     """Returns the parts of a template, without ``...`` at either end."""
     parts = list(PART.finditer("..." if line.template == EVERY_LINE else line.template))
