@@ -169,6 +169,11 @@ def test_one_module_says_what_a_recording_lacks() -> None:
 
 
 @pytest.mark.slow
+def test_checks_ask_for_the_facts_behind_a_description() -> None:
+    assert users_of(r"run\.is_described$", "checks") == {"checks.rules.gaps"}
+
+
+@pytest.mark.slow
 def test_one_module_runs_a_users_file() -> None:
     loads_code = re.compile(r"\brunpy\b|spec_from_file_location|\bexec\(")
     loaders = {name for name, path in MODULES.items() if loads_code.search(path.read_text("utf-8"))}

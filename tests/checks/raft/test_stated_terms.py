@@ -121,7 +121,8 @@ def test_log_matching_does_not_hold_for_entries_of_unknown_terms(analyze):
 @pytest.mark.slow
 @pytest.mark.parametrize(("rows", "checks"), [
     ("a 1 follower 1 [1] / b 2 follower 1 [2]", {COMPLETENESS, MACHINES}),
-    ("a 1 follower 3 [1] / b 2 follower 1 [2] / a 2 follower 3 [2,2,2]", {COMPLETENESS, MACHINES, "raft.commit-stability"}),
+    ("a 1 follower 3 [1] / b 2 follower 1 [2] / a 2 follower 3 [2,2,2]",
+     {COMPLETENESS, MACHINES, "raft.commit-stability"}),
     ("a 1 follower 1 [1] / b 2 leader 0 []", {COMPLETENESS}),
     ("a 2 leader 0 [1] / a 2 leader 0 [2]", {"raft.leader-append-only"}),
     ("a 1 follower 0 [1] / b 2 leader 1 [2] / a 2 follower 1 [2]", set()),

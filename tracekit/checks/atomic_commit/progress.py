@@ -73,7 +73,7 @@ class _Votes:
         undescribed = ""
         if is_owed.any():
             undescribed = self._find_undescribed()
-            is_passed = is_owed & self._were_passed(is_described=not undescribed)
+            is_passed = is_owed & self._were_passed(shows_decisions=not undescribed)
         # Only its other lines can show that a voter which has gone on is still waiting.
         if not has_other_lines(view.trace.accounts):
             is_owed &= ~is_passed
@@ -109,14 +109,14 @@ class _Votes:
         no_commits = lacks_line(trace, commits, "a process commits", "committed")
         return no_commits or lacks_line(trace, aborts, "a process aborts", "aborted")
 
-    def _were_passed(self, is_described: bool) -> Bool:
+    def _were_passed(self, shows_decisions: bool) -> Bool:
         """Which voters finish a later transaction, unless too many lines would have to be lost."""
         votes = self.votes
         finished = self.opened[self.closed != OPEN]
         goes_on = are_followed(self.view.execution, self.opened, finished)
         is_decider = isin(votes.process, self.decisions.process)
         deciders = np.bincount(votes.txn, is_decider)[votes.txn]
-        is_blocked: Bool = (self.outcome == OPEN) & (deciders > 1) & is_described
+        is_blocked: Bool = (self.outcome == OPEN) & (deciders > 1) & shows_decisions
         return goes_on & ~is_blocked
 
     def _describe(self, vote: int) -> Wait:

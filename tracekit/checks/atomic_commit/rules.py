@@ -192,7 +192,7 @@ def validity(transactions: Transactions) -> Finding:
     voters = transactions.members(commits)
     voted_yes = did_before(transactions, commits, voters, VOTE, YES_VOTE)
     rests_on = transactions.past.rests_on
-    if transactions.trace.run.is_described:  # No verb says when a vote arrived.
+    if transactions.logging.omits_arrivals:  # No verb says when a vote arrived.
         has_yes_vote = voters.among(votes[votes.value == YES_VOTE], "txn", "process")
         is_unordered = (voted_yes == MAYBE) & has_yes_vote
         if is_unordered.any():
@@ -242,7 +242,7 @@ def _lack_own_vote(transactions: Transactions, commits: Acts) -> Bool:
 
     No verb names the participants. If each transaction has one such process, it is the coordinator.
     """
-    if not transactions.trace.run.is_described:
+    if not transactions.logging.has_templates:
         return np.zeros(len(commits), np.bool_)
     has_no_vote = ~commits.among(transactions.done[VOTE], "txn", "process")
     if (np.bincount(commits.txn, has_no_vote)[commits.txn] == 1).all():

@@ -124,6 +124,6 @@ def _digests(raft: ServerStates) -> Column | None:
 
 
 def _fields_of_applying(raft: ServerStates) -> tuple[str, str, str]:
-    if raft.trace.run.is_described and "raft.apply_digest" not in raft.trace:
+    if raft.logging.has_templates and "raft.apply_digest" not in raft.trace:
         return APPLY_VERB
     return "raft.group", "raft.apply_index", "raft.apply_digest"

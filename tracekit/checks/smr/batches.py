@@ -19,8 +19,9 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.gaps import logging_of
 from tracekit.checks.smr.machines import Machines
-from tracekit.english.grammar import UP_TO
+from tracekit.english.grammar import LAST_APPLIED, UP_TO
 from tracekit.execution import Execution
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import Trace
@@ -29,7 +30,6 @@ from tracekit.vocabulary.smr import OF_TERM
 GIVE_RANGE = "give its range, as in `apply index={first}..{last}` or `index={previous}+1..{last}`"
 
 _NO_COMMAND = re.compile(r"""=>.*\bcommand=(?:\{index\}|[^\s{"']+|["'][^{"']*["'])(?:[\s;]|$)""")
-LAST_APPLIED = re.compile(r"(?i)last[ _-]?applied")
 _NESTED = r'"[^"]*"|[\[({][^\[\](){}]*[\])}]'
 MAX_DEPTH = 3
 
@@ -67,7 +67,7 @@ def find_spans(execution: Execution) -> Spans:
     lacks_range = machines.applied & (size < 0)
     jumps = lacks_range & (last > np.maximum(before, 0) + 1)
     is_counted = is_open = np.zeros(len(steps), np.bool_)
-    if machines.trace.run.is_described and jumps.any():
+    if machines.logging.is_free_form and jumps.any():
         if counted := _match_lists(machines, lacks_range):
             is_counted = lacks_range
             first = np.where(is_counted, counted[0], first)
@@ -90,7 +90,7 @@ def may_have_batches(sample: Trace) -> bool:
     """Whether a run with this sample may have a line that covers several indexes."""
     if "smr.batch_size" in sample:
         return True
-    if not sample.run.is_described:
+    if not logging_of(sample).is_free_form:
         return False
     has_lists = any((lengths > 1).any() for lengths in _count_items(sample))
     return has_lists or _tells_only_progress(sample)

@@ -74,7 +74,7 @@ def _judge_successors(machines: Machines, spans: Spans) -> Finding:
     is_known = np.full(len(cases), True)
     rests_on = machines.rests_on
     why = MAY_HAVE_JUMPED
-    if machines.trace.run.is_described and not is_in_order.all():
+    if machines.logging.omits_events and not is_in_order.all():
         goes_forward = cases.low > cases.before
         is_usual = goes_forward & ~_skips_commands(machines, cases)
         if not machines.gaps.declared_complete:

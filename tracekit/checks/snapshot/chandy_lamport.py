@@ -264,7 +264,7 @@ def skipped_steps(s: Snapshots, c: Channels, progress: LaterActivity) -> Iterato
 def _channel_contents(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """Judges what was recorded for channels that were recorded at the right time."""
     # The application's messages were left out on purpose.
-    if s.trace.run.is_described and not len(s.computation):
+    if s.logging.omits_events and not len(s.computation):
         c = c[c.marker_received < c.receiver_recorded]
 
     gives_only_amount = s.sizes(c.channel_recorded) < 0

@@ -154,7 +154,7 @@ class Snapshots(Timeline):
         """
         run = self.trace.run
         return (
-            run.is_described
+            self.logging.has_templates
             and run.is_claimed("snapshot.consistent")
             and "snapshot.channel_from" not in self.trace
         )
@@ -491,7 +491,7 @@ class Snapshots(Timeline):
         """
         none = np.empty(0, np.int64)
         channel_states = np.flatnonzero(self.named(CHANNEL_STATE))
-        if not self.trace.run.is_described or self.gaps.declared_complete:
+        if not self.logging.omits_events or self.gaps.declared_complete:
             return none
         if len(self.notes["marker_received"]) or self.is_reported(channel_states).all():
             return none

@@ -76,7 +76,8 @@ def _may_be_replayed(raft: ServerStates, writes: Writes) -> Bool:
     # A replay lasts until the server stores something new, or enters another term.
     is_other_term = np.diff(writes.codes("process", "term"), prepend=-1) != 0
     decides = goes_back | ~is_repeat | is_other_term
-    return goes_back[decides][np.cumsum(decides) - 1]
+    is_replayed: Bool = goes_back[decides][np.cumsum(decides) - 1]
+    return is_replayed
 
 
 def _term_of_original(writes: Writes, known: Writes) -> Int64:

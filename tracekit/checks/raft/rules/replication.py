@@ -83,7 +83,8 @@ def leader_append_only(raft: Raft) -> Finding:
 
     def prove() -> Bool:
         survives = raft.described.survives(rewrites.replaced, removed_term, raft.term[rewrites.at])
-        return survives | is_certain
+        proven: Bool = survives | is_certain
+        return proven
 
     finding = every(
         rewrites,
