@@ -76,7 +76,7 @@ def analyze(folder, rows, view, layout):
     return tracekit.analyze(paths, lines=templates, **view.options)
 
 
-@pytest.mark.sweep(quick=2, slow=120)
+@pytest.mark.sweep(slow=120)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("number", range(18))
 def test_a_proven_bug_never_passes(name, view_name, number, tmp_path):
@@ -94,7 +94,7 @@ def test_a_proven_bug_never_passes(name, view_name, number, tmp_path):
     assert analyze(tmp_path, rows, view, layout).exit_code in allowed, (layout, proofs)
 
 
-@pytest.mark.sweep(quick=2, slow=60)
+@pytest.mark.sweep(slow=60)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("number", range(6))
 def test_a_correct_run_is_never_accused(name, view_name, number, tmp_path):
@@ -110,7 +110,7 @@ def test_a_correct_run_is_never_accused(name, view_name, number, tmp_path):
     assert result.exit_code in ((PASSED, UNKNOWN) if layout.restarts == "unlogged" else (PASSED,))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "bug"), [(name, bug) for name, subject in SUBJECTS.items() for bug in subject.bugs]
 )

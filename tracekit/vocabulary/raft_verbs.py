@@ -99,6 +99,6 @@ EVIDENCE: Evidence = {
     "raft.commit-stability": (f"{_WRITES}|truncate", "commit", MORE),
     "raft.commit-current-term": (_WRITES, "commit", "leader", MORE),
     "raft.commit-quorum": ("entry", "commit", "leader", MORE),
-    "raft.leader-completeness": (_WRITES, "commit", "leader", MORE),
+    "raft.leader-completeness": (_WRITES, "commit", MORE),
     "raft.snapshot-safety": ("compact|install", MORE),
 }

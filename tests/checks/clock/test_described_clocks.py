@@ -89,7 +89,7 @@ def run_of(action, clock):
     return only(rows, "step", "got", clock)
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("complete", [False, True])
 @pytest.mark.parametrize("clock", CLOCKS)
 @pytest.mark.parametrize("action", VERBS)
@@ -97,7 +97,7 @@ def test_a_line_ticks_once_for_all_its_events(action, clock, complete, analyze):
     assert analyze(run_of(action, clock), clock, complete=complete).exit_code == HOLDS
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("clock", CLOCKS)
 @pytest.mark.parametrize("action", ["writes", "works", "posts", "relays"])
 def test_a_line_that_does_not_tick_is_one_violation(action, clock, analyze):
@@ -195,7 +195,7 @@ def receipts(seed, names=NAMES):
     return only(rows, "stamp", "vclock", actions=["takes"])
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("names", [NAMES, ["server", "bob", "ann"]])
 @pytest.mark.parametrize("seed", range(5))
 def test_receipts_are_judged_by_their_stamps(seed, names, analyze):
@@ -233,7 +233,7 @@ def test_a_stamp_beyond_a_log_that_has_all_other_sends_does_not_pass(analyze):
     assert analyze(rows, "vclock", RECEIPTS).exit_code == UNKNOWN
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("clients", [2, 5, 11])
 @pytest.mark.parametrize("position", [0, 1])
 def test_components_take_the_order_that_explains_most_ticks(position, clients, analyze):

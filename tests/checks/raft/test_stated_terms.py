@@ -131,3 +131,25 @@ def test_rows_with_whole_logs_decide_by_themselves(rows, checks, analyze):
     rows = " / ".join(f"state {row}" for row in rows.split(" / "))
     result = analyze(rows, ROLES[0], STATE, header="event node term role commit log")
     assert violated(result) == checks
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("entries", [
+    "log_from=1 entry_terms={log}", "log_from=0 entry_terms={log}", "log_from=0 entry_terms={padded}",
+    "log_from=1 entry_digests={log}", "log_from=1 entry_terms={log} apply_index=1 apply_digest=x",
+])  # fmt: skip
+@pytest.mark.parametrize("second", [1, 2])
+def test_whole_logs_are_compared_in_any_form(entries, second, analyze):
+    commit = 1 if entries == "log_from=0 entry_terms={log}" else 2
+    rows = f"state a 2 {commit} [1,1] [0,1,1] / state b 2 {commit} [1,{second}] [0,1,{second}]"
+    line = f"event=state => raft.state commit={{commit}} {entries}"
+    result = analyze(rows, ROLES[0], line, header="event node term commit log padded")
+    assert violated(result) == ({MACHINES} if second == 2 else set())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("verb", "exit_code"), [(PROPOSE, 1), (ENTRY + " entry_term={term}", 3)])
+def test_a_lost_entry_does_not_pass_without_elections(verb, exit_code, analyze):
+    rows = "a stores 1 1 x / a commits 1 1 / b stores 2 {} y"
+    assert analyze(rows.format(1), ROLES[0], COMMIT, verb).exit_code == exit_code
+    assert not violated(analyze(rows.format(2), ROLES[0], COMMIT, verb))

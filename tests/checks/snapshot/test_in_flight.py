@@ -4,7 +4,7 @@ import pytest
 
 import tracekit
 
-pytestmark = pytest.mark.sweep(quick=1)
+pytestmark = pytest.mark.slow
 
 MISSING = "message-missing-in-channel"
 PHANTOM = "phantom-message-in-channel"

@@ -17,7 +17,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, factorize
+from tracekit.base.arrays import Int64, combine_codes, concat, factorize
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.logs import Entries
@@ -38,6 +38,7 @@ class _Commits(Facts):
     """Events that state a commit index. `term` is the latest that their server may have been in."""
 
     group: Int64
+    process: Int64
     index: Int64
     term: Int64
 
@@ -51,12 +52,16 @@ def find_lost_entries(raft: Raft) -> Finding:
         term[~states_term] = raft.described.acting_leader(at[~states_term])
     is_own_term = ~states_term | raft.leads[at] | raft.states_role[at]
     is_own_term |= not raft.logging.is_free_form
-    commits = _Commits(at, raft.sections.of(at), raft.commit[at], term)
+    commits = _Commits(at, raft.sections.of(at), raft.process[at], raft.commit[at], term)
 
     firsts = raft.logs.all.by("index").first("group", "term")
     finding = _compare(raft, firsts, commits[term >= 0])
     if not len(finding.broken):
         return finding
+
+    # A proposal shows that its server leads, even if no election is logged.
+    writes = raft.logs.writes
+    is_own_term |= commits.among(writes[raft.named("raft.propose")[writes.at]], "process", "term")
     proven = _compare(raft, firsts, commits[is_own_term & (term >= 0)])
     if len(proven.broken):
         return proven
@@ -92,8 +97,7 @@ def _highest_before(entries: Entries, commits: _Commits) -> Int64:
     lift = commits.group * len(indexes)
     highest = indexes[np.maximum.accumulate(lift + rank) - lift]
 
-    own = _Commits(entries.at, entries.group, entries.index, entries.term)
-    codes = (commits + own).codes("group", "term")
+    codes = combine_codes(concat(commits.group, entries.group), concat(commits.term, entries.term))
     previous = np.searchsorted(codes[: len(commits)], codes[len(commits) :]) - 1
     has_previous = (previous >= 0) & (commits.group[previous] == entries.group)
     return np.where(has_previous, highest[previous], 0)

@@ -23,7 +23,7 @@ def analyze(tmp_path):
     return analyze
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("written", "stale", "settings", "expected"),
     [

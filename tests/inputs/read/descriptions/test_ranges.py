@@ -218,7 +218,7 @@ def moves(word, **indexes):
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["apply", "apply command={term}"])
 @pytest.mark.parametrize(
     ("word", "indexes", "expected"),

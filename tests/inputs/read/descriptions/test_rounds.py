@@ -27,6 +27,7 @@ ABORTS = "a agrees / b objects / a undoes / b undoes"
 ROUNDS = f"{COMMITS} / {ABORTS}"
 
 
+@pytest.mark.slow
 def test_rounds_are_undecided_until_one_transaction_is_declared():
     code, output = analyze(ROUNDS, *LINES)
     assert code == UNKNOWN
@@ -35,7 +36,7 @@ def test_rounds_are_undecided_until_one_transaction_is_declared():
     assert verdict(ROUNDS, *LINES, "* => txn=1") == VIOLATED
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("logs", "expected"),
     [

@@ -21,7 +21,7 @@ def ticks(glued, time=""):
     return " / ".join(time + line for line in lines)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("time", "row"),
     [("10:00:01 ", ", by tom today"), ("", ", by tom today"), ("10:00:01 ", "[x] by tom")],
@@ -41,7 +41,7 @@ def test_a_line_that_runs_into_a_value_is_noticed_in_a_timed_log(glued):
     assert "garbled" in output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("time", "glued", "rest"),
     [

@@ -92,7 +92,7 @@ SELECTORS = [
 ]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("logs", "lines", "suspicion"),
     [

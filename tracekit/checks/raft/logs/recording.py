@@ -38,7 +38,8 @@ class Recording:
         raft = self.raft
         if not raft.logging.is_free_form:
             return np.zeros(len(raft.rows), np.bool_)
-        lists_all = (raft.numbers("raft.log_from") == 1) & raft.present("raft.entry_terms")
+        has_list = raft.present("raft.entry_terms") | raft.present("raft.entry_digests")
+        lists_all = has_list & (raft.numbers("raft.log_from") == 1)
         prints_log: Bool = lists_all & ~raft.named("raft.store", "raft.propose")
         return prints_log
 

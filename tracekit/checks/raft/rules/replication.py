@@ -63,10 +63,8 @@ def leader_append_only(raft: Raft) -> Finding:
     of_own_term = removed_term == raft.term[rewrites.at]
 
     states_term = raft.present(TERM)
-    shows_both_logs = (
-        logs.recording.prints_log[rewrites.at - 1] & logs.recording.prints_log[rewrites.at]
-    )
-    shows_both_logs &= states_term[rewrites.at - 1]
+    shows_state = logs.recording.prints_log & states_term
+    shows_both_logs = shows_state[rewrites.at - 1] & shows_state[rewrites.at]
     is_certain = (of_own_term | shows_both_logs) & states_term[rewrites.at]
 
     may_omit_entries = raft.sections.having(changes.at[~raft.flags(OBSERVED)[changes.at]])

@@ -392,7 +392,10 @@ def state_machine_safety(raft: Raft) -> Finding:
     """
     by_applied = _compares_applied_entries(raft)
     finding = _compare_entries(raft, by_applied)
-    if not by_applied or OBSERVED not in raft.trace:
+    if not by_applied:
+        return finding
+    prints_logs = raft.logging.is_free_form and raft.logs.recording.prints_log.any()
+    if OBSERVED not in raft.trace and not prints_logs:
         return finding
 
     # Servers that record their whole state reveal a wrong commit even if it is never applied.

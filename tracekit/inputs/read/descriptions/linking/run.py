@@ -25,6 +25,7 @@ from tracekit.inputs.read.descriptions.linking.names import (
 from tracekit.inputs.read.descriptions.linking.raft_zeros import (
     declare_first_index,
     doubt_votes_for_zero,
+    drop_placeholders,
 )
 from tracekit.inputs.read.descriptions.linking.ring import complete_ring
 from tracekit.inputs.read.descriptions.linking.single_process import doubt_single_process
@@ -68,6 +69,7 @@ def _link(trace: Trace) -> Trace:
     trace = _identify_messages(trace)
     if trace.run.is_described:
         trace = declare_first_index(_doubt_strange_peers(trace, known))
+        trace = drop_placeholders(trace)
     if any(name.startswith("snapshot.") for name in trace.names):
         trace = complete_snapshots(trace, facts["in_flight"])
     if "dht.state" in trace.names or "dht.store" in trace.names:
