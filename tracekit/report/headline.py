@@ -16,12 +16,6 @@ from tracekit.analysis.verdicts.strength import OperationCount
 from tracekit.base.statements import facts_of
 from tracekit.base.words import count, listed
 from tracekit.checks.consistency.ladder import FAMILIES, implied
-from tracekit.report.coverage import (
-    RAFT_PROPERTIES,
-    held_raft_properties,
-    held_snapshot_parts,
-    uncovered_raft_properties,
-)
 from tracekit.report.measurements import examined
 from tracekit.results import CUT_UNCHECKED, CheckResult, Verdict
 
@@ -92,8 +86,11 @@ def caveats(result: RunResult) -> str:
     """
     unchecked = _count_unchecked(result)
     partial = {family: f"{_rules(n, family)} not checked" for family, n in unchecked.items()}
-    if properties := [name for name, _ in uncovered_raft_properties(result)]:
-        partial["raft"] += f", including {listed(properties)}"
+    if "raft" in partial:
+        from tracekit.report.coverage import uncovered_raft_properties
+
+        properties = [name for name, _ in uncovered_raft_properties(result)]
+        partial["raft"] += f", including {listed(properties)}" if properties else ""
     phrases = [about_stall(result), *partial.values(), *about_operations(result.operation_count)]
     return "; ".join(filter(None, phrases))
 
@@ -178,8 +175,6 @@ def what_holds(
     checks = {check.check: check for check in held}
     strongest = [name for name in checks if not any(name in implied(other) for other in checks)]
 
-    properties = held_raft_properties(held)
-
     def rank(name: str) -> tuple[bool, bool, str]:
         return _family(name) not in FAMILIES, _family(name) in BACKGROUND, _family(name)
 
@@ -188,8 +183,8 @@ def what_holds(
         members = list(group)
         if family in FAMILIES:
             own = [_name_model(checks[name]) for name in members]
-        elif family == "raft" and properties and (in_full or len(members) > 1):
-            own = [name_raft(properties, members, in_full)]
+        elif family == "raft":
+            own = [name_raft(members, held, in_full=in_full)]
         elif family == "snapshot":
             own = [_name_snapshots([checks[name] for name in members])]
         elif (
@@ -219,21 +214,36 @@ def _join(phrases: Sequence[str]) -> str:
     return text
 
 
-def name_raft(properties: Sequence[str], rules: Sequence[str], in_full: bool) -> str:
-    """Names the safety properties that hold, or counts them, and counts the other `rules`."""
+def name_raft(rules: Sequence[str], held: Sequence[CheckResult], *, in_full: bool) -> str:
+    """Names or counts the safety properties that the checks confirm, and counts the other rules."""
+    from tracekit.report.coverage import RAFT_PROPERTIES, held_raft_properties
+
+    properties = held_raft_properties(held)
+    if not properties or (len(rules) == 1 and not in_full):
+        return rules[0] if len(rules) == 1 else _rules(len(rules), "raft")
     further = sum(rule not in RAFT_PROPERTIES for rule in rules)
     if in_full:
         names = f"Raft: {', '.join(properties)}"
         return f"{names}, and {count(further, 'further rule')}" if further else names
-    total = len(RAFT_PROPERTIES)
-    names = f"Raft's {total} safety properties"
-    if len(properties) < total:
+    names = f"Raft's {len(RAFT_PROPERTIES)} safety properties"
+    if len(properties) < len(RAFT_PROPERTIES):
         names = f"{len(properties)} of {names}"
     return f"{names} and {count(further, 'further rule')}" if further else names
 
 
+def uncovered(result: RunResult) -> list[str]:
+    """What a pass leaves out of Raft's properties or of a snapshot, and why."""
+    if not any(_family(check.check) in ("raft", "snapshot") for check in result.required):
+        return []
+    from tracekit.report.coverage import describe_uncovered
+
+    return describe_uncovered(result)
+
+
 def _name_snapshots(checks: Sequence[CheckResult]) -> str:
     """``Chandy-Lamport snapshots: the cut and the total``. An algorithm gives the name."""
+    from tracekit.report.coverage import held_snapshot_parts
+
     first = min(checks, key=lambda check: check.check == "snapshot.consistent")
     name = _name_check(first)
     parts = held_snapshot_parts(checks)

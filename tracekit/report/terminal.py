@@ -15,7 +15,6 @@ from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.statements import facts_of
 from tracekit.base.words import clean, count, listed, wrapped
 from tracekit.report.accounts import assumptions_block
-from tracekit.report.coverage import describe_uncovered
 from tracekit.report.finding import (
     LABEL,
     Style,
@@ -26,7 +25,13 @@ from tracekit.report.finding import (
     sentences,
     verdict_block,
 )
-from tracekit.report.headline import about_operations, name_held, verdict_line, what_holds
+from tracekit.report.headline import (
+    about_operations,
+    name_held,
+    uncovered,
+    verdict_line,
+    what_holds,
+)
 from tracekit.report.measurements import (
     ABOUT_ELECTIONS,
     extent,
@@ -260,8 +265,8 @@ def _finding_blocks(
 def _verdict_lines(result: RunResult, style: Style, width: int, *, with_sizes: bool) -> str:
     """The verdict, and below a pass what it does not cover."""
     line = verdict_line(result, with_sizes=with_sizes, in_full=True)
-    uncovered = labelled_block("", describe_uncovered(result), width)
-    return f"{verdict_block(result.verdict, line, style, width)}\n{uncovered}".rstrip()
+    left_out = labelled_block("", uncovered(result), width)
+    return f"{verdict_block(result.verdict, line, style, width)}\n{left_out}".rstrip()
 
 
 def _ids_block(result: RunResult, width: int, verbose: bool) -> str:

@@ -27,8 +27,7 @@ from tracekit.order.messages.matching import Origin
 from tracekit.order.spans import find_instances
 from tracekit.registry import find_check
 from tracekit.report.accounts import describe_accounts, describe_totals
-from tracekit.report.coverage import describe_uncovered
-from tracekit.report.headline import verdict_line, warn_of_stall
+from tracekit.report.headline import uncovered, verdict_line, warn_of_stall
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
 from tracekit.report.html.arrows import add_story_arrows, pack_message_types
@@ -398,7 +397,7 @@ class Report:
     @property
     def uncovered(self) -> list[str]:
         """What a pass leaves out of Raft's properties or of a snapshot, and why."""
-        return describe_uncovered(self.result)
+        return uncovered(self.result)
 
     @property
     def checked(self) -> list[overview.Checked]:

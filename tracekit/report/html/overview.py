@@ -13,7 +13,6 @@ from tracekit.base import shell
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, IMPLIES, RELATED, implied
-from tracekit.report.coverage import held_raft_properties
 from tracekit.report.headline import BACKGROUND, name_raft, what_holds
 from tracekit.report.html.article import Article
 from tracekit.results import CheckResult, Verdict
@@ -61,9 +60,9 @@ def checked(held: Sequence[Article]) -> list[Checked]:
 
 def _title(group: Sequence[Article], held: Sequence[Article]) -> str:
     checks = [article.check for article in group]
-    properties = held_raft_properties([article.check for article in held])
-    if checks[0].check.startswith("raft.") and properties:
-        return name_raft(properties, [check.check for check in checks], in_full=True)
+    if checks[0].check.startswith("raft."):
+        rules = [check.check for check in checks]
+        return name_raft(rules, [article.check for article in held], in_full=True)
     return what_holds(checks)
 
 
