@@ -14,7 +14,6 @@ from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.inputs.open.encodings import GARBAGE
@@ -98,6 +97,8 @@ class Damage:
 
     def break_at_seams(self, texts: pa.Array) -> pa.Array:
         """Puts a line feed at each seam."""
+        import pyarrow.compute as pc  # It is slow to import, and most logs have no seam.
+
         return pc.replace_substring_regex(texts, f"({GLUE})({self._short_starts})", "\\1\n\\2")
 
     def run_into_lines(self, texts: pa.Array) -> Bool:
