@@ -22,7 +22,6 @@ from tracekit.checks.consistency.convergence.final_reads import (
     without_disturbed,
 )
 from tracekit.checks.consistency.convergence.picture import final_values
-from tracekit.checks.consistency.convergence.waiting import explain_missing_times, measure_wait
 from tracekit.checks.consistency.history import BEFORE, transactional
 from tracekit.checks.consistency.missing_starts import judge_with_any_starts
 from tracekit.checks.consistency.session_history import (
@@ -109,6 +108,8 @@ def _judge_clients(execution: Execution, options: Options) -> CheckResult:
         return CheckResult(reasons=reasons)
     run = execution.trace.run
     if SETTLE in run.bounds and execution.operations.real_time.column not in PHYSICAL_CLOCKS:
+        from tracekit.checks.consistency.convergence.waiting import explain_missing_times
+
         unmeasurable = explain_missing_times(execution)
         if unmeasurable is not None:
             return unmeasurable
@@ -128,7 +129,11 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
         why = f"it is not known which reads came after the last write ({real_time.text})"
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),))
     settle = run.bounds.get(SETTLE)
-    margin = real_time.skew_ns if settle is None else measure_wait(execution, settle)
+    margin = real_time.skew_ns
+    if settle is not None:
+        from tracekit.checks.consistency.convergence.waiting import measure_wait
+
+        margin = measure_wait(execution, settle)
 
     # Without a time to settle, only each replica's last read counts. It proves a violation only if
     # the writes to all keys had stopped.
