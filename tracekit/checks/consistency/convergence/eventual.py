@@ -18,7 +18,9 @@ from tracekit.checks.consistency.convergence.final_reads import (
     SETTLE,
     FinalReads,
     count_replicas,
+    explain_missing_times,
     final_reads,
+    measure_wait,
     without_disturbed,
 )
 from tracekit.checks.consistency.convergence.picture import final_values
@@ -108,8 +110,6 @@ def _judge_clients(execution: Execution, options: Options) -> CheckResult:
         return CheckResult(reasons=reasons)
     run = execution.trace.run
     if SETTLE in run.bounds and execution.operations.real_time.column not in PHYSICAL_CLOCKS:
-        from tracekit.checks.consistency.convergence.waiting import explain_missing_times
-
         unmeasurable = explain_missing_times(execution)
         if unmeasurable is not None:
             return unmeasurable
@@ -129,11 +129,7 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
         why = f"it is not known which reads came after the last write ({real_time.text})"
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),))
     settle = run.bounds.get(SETTLE)
-    margin = real_time.skew_ns
-    if settle is not None:
-        from tracekit.checks.consistency.convergence.waiting import measure_wait
-
-        margin = measure_wait(execution, settle)
+    margin = real_time.skew_ns if settle is None else measure_wait(execution, settle)
 
     # Without a time to settle, only each replica's last read counts. It proves a violation only if
     # the writes to all keys had stopped.
