@@ -89,7 +89,10 @@ def analyze(
     finish_hashing = _start_hashing(execution.trace)
     results, not_checked = _judge(request, execution, progress, brief=brief)
     results = weigh(
-        results, execution, lambda other, only: _judge(request, other, progress, only, brief)[0]
+        results,
+        execution,
+        lambda other, only: _judge(request, other, progress, only, brief)[0],
+        request.patterns,
     )
     digest = finish_hashing()
     result = conclude(request, execution, results, not_checked, digest)

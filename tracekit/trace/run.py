@@ -26,6 +26,9 @@ TEST = "tracekit.test"
 DESCRIBED = "tracekit.described"
 """A key of `Run.other`. It marks a run of which only the lines that the user has described were
 read."""
+PRINTED = "printed"
+"""A key of `Run.other`. If it is true, the events are what a program chose to print, as those of a
+described run are."""
 ONE_LINE_CALLS = "tracekit.one_line_calls"
 """A key of `Run.other`. It marks a run in which a response that names its function is a whole call,
 and no sign of a lost request."""
@@ -163,6 +166,11 @@ class Run:
         If so, other events are missing on purpose.
         """
         return bool(self.other.get(DESCRIBED))
+
+    @property
+    def is_printed(self) -> bool:
+        """Whether the events are a program's own print statements, and not a recorder's."""
+        return self.is_described or self.other.get(PRINTED) is True
 
     def inferring(self, model: str | None) -> Run:
         """The same run with a model that nobody declared. Without one, it is unchanged."""

@@ -274,6 +274,7 @@ class Checker:
             options=options,
             required=deciding,
             asked=request.asked,
+            named=frozenset(request.patterns),
             everything=settings.all,
         )
 

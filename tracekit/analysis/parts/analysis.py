@@ -54,6 +54,7 @@ def analyze_in_parts(
         options=options,
         required=deciding,
         asked=request.asked,
+        named=frozenset(request.patterns),
         everything=settings.all,
         scratch=place.scratch,
         for_report=place.for_report,

@@ -35,7 +35,7 @@ class Job:
 
     Attributes
     ----------
-    required, asked, everything: as in `Request`.
+    required, asked, everything: as in `Request`. named: its `patterns`.
     scratch: where parts are kept. Windows of a growing log need none.
     for_report: store a part that has a violation.
     events: the size of the run, if it is known.
@@ -46,6 +46,7 @@ class Job:
     options: Options
     required: frozenset[str]
     asked: frozenset[str] = frozenset()
+    named: frozenset[str] = frozenset()
     everything: bool = False
     scratch: Scratch | None = None
     for_report: bool = False
@@ -70,7 +71,7 @@ def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, Che
             for name, result in results.items()
         ]
 
-    weighed = weigh(run(execution, None), execution, run)
+    weighed = weigh(run(execution, None), execution, run, job.named)
     return {result.check: replace(result, rests_on=frozen(result.rests_on)) for result in weighed}
 
 

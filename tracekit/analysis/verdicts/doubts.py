@@ -14,6 +14,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why, has_code
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.origins.subjects import NEEDLESS_FOR
 from tracekit.trace.provenance.guesses import (
     ANY_FIELD,
     Alternative,
@@ -124,6 +125,13 @@ def concerns(check: str, subjects: Collection[str], trace: Trace) -> bool:
     if trace.run.is_described:  # A draft's doubt may also mean that such events are missing.
         subjects = [name for name in subjects if check not in IGNORING_VALUES.get(name, ())]
     return reads(check, subjects)
+
+
+def can_do_without(check: str, subjects: Collection[str]) -> bool:
+    """Whether a question is about unread evidence, and that evidence is not a check's own."""
+    unread = NEEDLESS_FOR.keys() & set(subjects)
+    is_own = (reads(check, (field,)) and check not in NEEDLESS_FOR[field] for field in unread)
+    return bool(unread) and not any(is_own)
 
 
 def is_shown(result: CheckResult) -> bool:

@@ -30,7 +30,7 @@ does not need are imported late, to keep start-up short.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from tracekit.analysis.verdicts.doubts import (
@@ -39,6 +39,7 @@ from tracekit.analysis.verdicts.doubts import (
     Judge,
     ambiguity,
     apply_doubts,
+    can_do_without,
     concerns,
     is_shown,
     reads,
@@ -81,11 +82,15 @@ MAX_SIFTED = 10_000
 MAY_BE_MISREAD = "The log may have been misread"
 
 
-def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:
+def weigh(
+    results: Sequence[CheckResult], execution: Execution, judge: Judge, named: Collection[str] = ()
+) -> list[CheckResult]:
     """Returns the results, with UNKNOWN in place of each verdict that does not stand.
 
     If another reading shows a violation of a check that has no result yet, that check is added as
     UNKNOWN.
+
+    named: the checks that the user has named in full.
     """
     trace = execution.trace
     results = [_without_misreadings(result, execution, judge) for result in results]
@@ -94,7 +99,7 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
 
         results = without_presumed_outcomes(results, execution, judge)
 
-    doubts = [*_open_questions(results, trace), *_lines_not_understood(results, trace)]
+    doubts = [*_open_questions(results, trace, named), *_lines_not_understood(results, trace)]
     for guess, scope in _guesses(results, execution):
         from tracekit.analysis.verdicts.readings import try_alternatives
 
@@ -290,7 +295,9 @@ def _misspellings(execution: Execution) -> Guess | None:
     return None if execution.trace.outline else misspellings(execution.trace)
 
 
-def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
+def _open_questions(
+    results: Sequence[CheckResult], trace: Trace, named: Collection[str]
+) -> Iterator[Doubt]:
     """Yields a doubt for each open question of the mapping and each result that it concerns.
 
     Questions in `unsure` put violations in doubt, and those in `unread` put passes in doubt. A
@@ -306,7 +313,10 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
         for question in at_stake.get(result.verdict, ()) if is_shown(result) else ():
-            if not concerns(result.check, facts_of(question).get(SUBJECTS, (ANY_FIELD,)), trace):
+            subjects = facts_of(question).get(SUBJECTS, (ANY_FIELD,))
+            if not concerns(result.check, subjects, trace):
+                continue
+            if result.check in named and can_do_without(result.check, subjects):
                 continue
             if question.startswith(NOT_READ_BACK):
                 step = (

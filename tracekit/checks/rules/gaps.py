@@ -102,7 +102,7 @@ PRINTED = Logging(
 
 def logging_of(trace: Trace) -> Logging:
     """How a run was logged. Checks ask for these facts, and not for the way that it was read."""
-    return PRINTED if trace.run.is_described else RECORDED
+    return PRINTED if trace.run.is_printed else RECORDED
 
 
 def _missing(sentence: str, **facts: Any) -> Statement:

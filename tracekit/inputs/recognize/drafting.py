@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tracekit.base import shell
+from tracekit.base.words import clean, listed, shorten
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of, is_binary
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from tracekit.trace.trace import Trace
 
 UNWRAP = "unwrap = true    # first remove what Docker, syslog or a similar tool added to each line"
+MAX_UNUSED = 10
 
 
 def logs_in(file: Path) -> list[Path]:
@@ -117,6 +119,15 @@ def find_repeating(files: Sequence[Path]) -> list[Path]:
     servers = kinds_of(logs).servers
     proven = [log for log, comparison in servers.certain.items() if comparison.is_proof.any()]
     return list(filter(servers.can_skip, proven))
+
+
+def describe_unused(drafts: Collection[Draft]) -> list[str]:
+    """Names the columns of a table that its drafts do not read, if there are any."""
+    names = sorted({clean(shorten(name, 40)) for draft in drafts for name in draft.unused})
+    if len(names) > MAX_UNUSED + 1:
+        names[MAX_UNUSED:] = [f"{len(names) - MAX_UNUSED:,} more"]
+    label = "unused column" if len(names) == 1 else "unused columns"
+    return [f"{label}: {listed(names)}"] if names else []
 
 
 def how_to_save(arguments: Sequence[str]) -> str:

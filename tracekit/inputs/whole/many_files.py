@@ -23,6 +23,7 @@ from tracekit.inputs.recognize.catalog import find_format
 from tracekit.inputs.recognize.choice import INFER, ByDraft, ByFormat, Choice
 from tracekit.inputs.recognize.detection import is_declared
 from tracekit.inputs.recognize.drafting import (
+    describe_unused,
     draft_of,
     how_to_save,
     kinds_of,
@@ -256,10 +257,13 @@ class Logs:
                 skipped[paths] = skip(files[paths])
             elif drafts_of[paths] or is_forced:
                 alike = [other for other in files if drafts_of[other] == drafts_of[paths]]
-                note = how_to_save([path for other in alike for path in other])
+                notes = [
+                    *describe_unused(drafts_of[paths]),
+                    how_to_save([path for other in alike for path in other]),
+                ]
                 outcome = self._try(files[paths], (ByDraft(drafts),))
                 if isinstance(outcome, list):
-                    outcome = [_with_note(trace, note) for trace in outcome]
+                    outcome = [_with_notes(trace, notes) for trace in outcome]
                     outcome = [kinds.servers.doubt_calls(trace, logs) for trace in outcome]
                 outcomes[paths] = outcome
 
@@ -496,9 +500,9 @@ def _is_undecoded(outcome: Outcome) -> bool:
     return isinstance(outcome, TracekitError) and outcome.kind is ErrorKind.NOT_DECODED
 
 
-def _with_note(log: Trace, note: str) -> Trace:
+def _with_notes(log: Trace, notes: Sequence[str]) -> Trace:
     accounts = (
-        replace(one, notes=(*one.notes, note)) if one.reader == DRAFTED else one
+        replace(one, notes=(*one.notes, *notes)) if one.reader == DRAFTED else one
         for one in log.accounts
     )
     return replace(log, accounts=tuple(accounts))

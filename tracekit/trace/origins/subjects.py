@@ -16,6 +16,17 @@ CALLS = "f"
 CORE_SUBJECTS = (CALLS, "txn", "lamport", "vclock", "message", "peer")
 """The fields outside of any domain that bring checks of their own."""
 LINEARIZABLE = "consistency.linearizable"
+_OF_TERMS = ("raft.election-safety", "raft.term-monotonic")
+NEEDLESS_FOR = {
+    "raft.entry_terms": (*_OF_TERMS, "raft.one-vote-per-term", "raft.commit-index-monotonic"),
+    "raft.commit": (*_OF_TERMS, "raft.one-vote-per-term", "raft.log-matching"),
+    "raft.vote": (*_OF_TERMS, "raft.commit-index-monotonic", "raft.log-matching"),
+    "commit.vote": ("atomic-commit.agreement", "atomic-commit.irrevocable"),
+    "snapshot.messages": (),
+    "carried.lamport": ("clock.vector", "channel.delivery"),
+    "carried.vclock": ("clock.lamport", "channel.delivery"),
+}
+"""By a field that a mapping says it has left unread, the related checks that do not need it."""
 
 
 def subjects_of(log: Trace) -> set[str]:

@@ -34,6 +34,7 @@ from tracekit.inputs.read.drafts.guesses import (
     TIMELESS,
     any_of,
     has_word,
+    is_logical_clock,
     is_named,
     outcome_of,
     words,
@@ -235,7 +236,7 @@ class _Trial:
         """Yields the spare columns that split the rows into groups, except servers and amounts."""
         for path, cells in self.spare.items():
             has_known_role = is_named(path, "duration", "time", "to", "from", "thread")
-            known = has_known_role or has_word(path, "@measures @server")
+            known = has_known_role or has_word(path, "@measures @server") or is_logical_clock(path)
             known |= words(path)[-1:] != ["id"] and is_named(path, "process")
             if not known and 1 < len({cells[k] for k in rows}) <= len(rows) / 2:
                 yield path, cells
@@ -259,6 +260,8 @@ class _Trial:
                     "or the operation (`op`)?",
                 )
             return
+        if any(self.always_rises(target) for target in ("lamport", "vclock")):
+            return  # A process's clock puts its calls in one order.
 
         named = any(is_named(path, "client") for path in self.sources("process"))
         named |= any(
@@ -600,17 +603,7 @@ class _Trial:
         if "seq" in self.targets:
             return
         for target in self.targets & {"lamport", "vclock"}:
-            totals_by_process = defaultdict[str | None, list[int]](list)
-            for k in self.events(target):
-                # The pattern skips digits that belong to the name of a process.
-                components = re.findall(r"(?<![\w.-])\d+\b(?![\"'])", self.of[target][k] or "")
-                totals_by_process[self.of["process"][k]].append(sum(map(int, components)))
-
-            goes_back = [
-                later < earlier
-                for totals in totals_by_process.values()
-                for earlier, later in pairwise(totals)
-            ]
+            goes_back = [step < 0 for step in self.steps(target)]
             is_frequent = sum(goes_back) > max(STATES, len(goes_back) / 10)
             if is_frequent or (self.is_anonymous and any(goes_back) and self.skips_values):
                 yield Doubt(
@@ -619,6 +612,24 @@ class _Trial:
                     "A process's clock often goes backward. Are this column and `process` mapped "
                     "correctly?",
                 )
+
+    def steps(self, target: str) -> list[int]:
+        """Returns how much a clock grows from each event of a process to its next."""
+        totals_by_process = defaultdict[str | None, list[int]](list)
+        for k in self.events(target):
+            # The pattern skips digits that belong to the name of a process.
+            components = re.findall(r"(?<![\w.-])\d+\b(?![\"'])", self.of[target][k] or "")
+            totals_by_process[self.of["process"][k]].append(sum(map(int, components)))
+        return [
+            later - earlier
+            for totals in totals_by_process.values()
+            for earlier, later in pairwise(totals)
+        ]
+
+    def always_rises(self, target: str) -> bool:
+        """Whether each call has a logical clock that is above its process's previous one."""
+        has_clocks = all(self.of[target][k] for k in self.events("f"))
+        return has_clocks and min(self.steps(target), default=1) > 0
 
     def containers(self) -> Iterator[Doubt]:
         """Both queues and stacks have push and pop."""

@@ -60,7 +60,7 @@ def _meanings(table: str) -> Mapping[str, str]:
     return {word: meaning for meaning, words in WORDS[table].items() for word in words.split()}
 
 
-COLUMNS: Mapping[str, str] = WORDS["columns"]
+COLUMNS: Mapping[str, str] = WORDS["columns"] | WORDS["table_columns"]
 """For each role, the names of columns that may have it, most likely first."""
 
 KINDS, CALLS, OUTCOMES, ROLES, FLAGS = map(
@@ -187,12 +187,23 @@ def has_word(text: str, spec: str) -> bool:
     return any(map(any_of(spec).fullmatch, split_words(text)))
 
 
+def is_logical_clock(path: str) -> bool:
+    """Whether a column's name says that it is a logical clock, or that it is inside one."""
+    *parents, name = path.split(".")
+    is_inside = any(
+        has_word(parent, "@logical") or words(parent) == ["clock"] for parent in parents
+    )
+    return is_inside or has_word(name, "@logical")
+
+
 @cache
 def rank(path: str, role: str) -> int | None:
     """Ranks how well a column's name suggests a role. 0 is best, and None means not at all."""
     parents = path.lower().split(".")[:-1]
     if role.startswith("raft.") and not set(listed("@envelope")).isdisjoint(parents):
         return None  # a field of a message is not the state of the process
+    if role not in ("lamport", "vclock", "start", "end") and is_logical_clock(path):
+        return None  # lamport_ts is no time, and vector_clock.client is no client
 
     names = COLUMNS[role].split()
     parts = words(path)

@@ -79,6 +79,7 @@ class Draft:
         asked.
     topic: the log's main subject, such as ``locks``.
     meant: for each log, how many of its rows are about that subject.
+    unused: the columns of a table that the mapping does not read.
     """
 
     _: KW_ONLY
@@ -89,6 +90,7 @@ class Draft:
     checkable: bool
     topic: str = ""
     meant: tuple[int, ...] = ()
+    unused: tuple[str, ...] = ()
 
     @property
     def mapping(self) -> MappingFile:
@@ -178,7 +180,7 @@ def draft(
             body = body.replace(DRAFTED, f"{DRAFTED}\n{TESTS}", 1)
         try:
             annotated = _annotate(logs, _read(logs, body), body, tables.kind)
-            return replace(annotated, topic=tables.topic, meant=tables.meant)
+            return replace(annotated, topic=tables.topic, meant=tables.meant, unused=tables.unused)
         except TracekitError as error:
             if error.code == "TK205":  # That is no fault of the draft. Reading reports it.
                 text = f"# The vector clocks are too large to try this draft.\n\n{body}"
@@ -419,6 +421,7 @@ def _with_layout(
         log=record_of,
         file=file,
         text=data[: 1 << 20].decode("utf-8", "replace"),
+        is_table=layout.kind != "text" and not layout.columns,
     )
     return Writer(log, top, written, about, partial(_unmatched, data, table, layout))
 

@@ -22,6 +22,7 @@ from tracekit.inputs.read.accounts.naming import CLOCKS, CLOCKS_BESIDE_RAFT
 from tracekit.inputs.read.drafts.guesses import (
     UNIT_WORDS,
     has_word,
+    is_logical_clock,
     is_named,
     is_since_1970,
     looks_like_raft,
@@ -51,6 +52,8 @@ SAMPLE = 5000
 """How many rows of a log a draft is tried on. Messages and clocks are looked for in four times as
 many, in all."""
 ONLY_EVENTS = "one line per event"
+PRINTED = "printed = true    # the program logs only some sorts of events, in its own way"
+"""A line of [run]."""
 SHOWN = 3
 WIDTH = 20
 LIKE_A_PROCESS = re.compile(PROCESS + r"|(\d+ )?\d+\.\d+\.\d+\.\d+(:\d+)?|[\w.-]+:\d{2,5}")
@@ -65,7 +68,7 @@ class Tables:
     kind: what a line of the log represents, such as ``one line an operation``.
     checkable: whether the log has what a check needs to reach a verdict.
     partial: whether lines that matter were left out, which another layout may understand.
-    topic, meant: for a whole mapping, as in `Draft`.
+    topic, meant, unused: for a whole mapping, as in `Draft`.
     """
 
     kind: str
@@ -74,6 +77,7 @@ class Tables:
     partial: bool = False
     topic: str = ""
     meant: tuple[int, ...] = ()
+    unused: tuple[str, ...] = ()
 
 
 class Doubt(NamedTuple):
@@ -121,6 +125,8 @@ class LogColumns:
         them.
     needed: the columns without which a row is not an event.
     one_recorder: whether line order is to count as event order.
+    is_table: whether the log has named its own columns, as CSV with a header and JSON do.
+    label: the column that the templates match, if it has a table's kinds of rows and no sentences.
     """
 
     _: KW_ONLY
@@ -134,6 +140,8 @@ class LogColumns:
     ignore: dict[str, list[str]] = field(default_factory=dict)
     needed: set[str] = field(default_factory=set)
     one_recorder: bool = False
+    is_table: bool = False
+    label: str = ""
 
     def select(self, rows: Bool) -> LogColumns:
         """Returns some rows as a log of their own."""
@@ -145,6 +153,7 @@ class LogColumns:
             log=np.unique(self.log[rows], return_inverse=True)[1],
             file=self.file,
             text=self.text,
+            is_table=self.is_table,
         )
 
     def present(self, path: str | None) -> Bool:
@@ -205,6 +214,16 @@ class LogColumns:
         """Counts a column's values if it has only a few distinct ones, or else returns nothing."""
         values = self.table.column(path)
         return count_values(values) if len(values.distinct) <= FEW else Counter()
+
+    def label_columns(self) -> list[str]:
+        """Returns the columns in which a table names its kinds of rows."""
+        named = [path for path in self.paths if self.is_table and is_named(path, "label")]
+        paths = dict.fromkeys(filter(None, [self.label, *named]))
+        return [path for path in paths if self.table.column(path).is_text and self.words(path)]
+
+    def all_labels(self) -> list[str]:
+        """Returns the names of a table's kinds of rows."""
+        return [label for path in self.label_columns() for label in self.words(path)]
 
     def free(self) -> Iterator[str]:
         """Yields the columns that have no meaning yet."""
@@ -329,6 +348,8 @@ class LogColumns:
         for path in common:
             if is_named(path, "to", "key", "argument", "answer") or path in (*ends, "code"):
                 continue
+            if is_logical_clock(path):
+                continue
             values = self.words(path)
             if len(peers.intersection(values)) * 2 > len(values):
                 like_peers.append(path)
@@ -346,8 +367,20 @@ class LogColumns:
                 if is_number_or_address and 1 < len(self.words(path)) <= len(self.table) // 3:
                     candidates.append(path)
 
+        others = [path for path in candidates if not self._numbers_rows(path)]
+        if others or self.log.any():
+            candidates = others
+
         # Columns that never change come last.
         return sorted(dict.fromkeys(candidates), key=lambda path: len(self.labels(path, rows)) < 2)
+
+    def _numbers_rows(self, path: str) -> bool:
+        """Whether a column is an `id` that never repeats within a log."""
+        if words(path)[-1:] != ["id"] or len(words(path)) > 1 + path.count("."):
+            return False
+        rows = self.present(path)
+        ids = combine_codes(self.table.column(path).codes[rows], self.log[rows])
+        return len(unique(ids)) == len(ids) > self.log[-1] + 1
 
     def process(self, rows: Bool, *roles: str, threads: bool = False) -> list[str]:
         """Writes the line that says who acts."""

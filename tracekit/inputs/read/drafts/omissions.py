@@ -24,6 +24,8 @@ from tracekit.inputs.read.drafts.echoes import REQUEST_ID, is_client, request_id
 from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named, listed, words
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns
 from tracekit.inputs.read.drafts.parts import Part
+from tracekit.inputs.read.drafts.subjects.labels import UNDER_WAY
+from tracekit.inputs.read.drafts.unread_evidence import find_unread
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.trace.columns import matching, numbers_of
 
@@ -60,6 +62,8 @@ def _with_labels(log: LogColumns, parts: Sequence[Part]) -> pa.Array:
     A table has its labels in the header, so those of its unused columns are appended.
     """
     texts = log.table.texts.cast(pa.string())
+    if parts[0].log.label:  # Parquet gives each row the columns of all other kinds.
+        texts = pc.replace_substring_regex(texts, r'"[^"]*": ?null', "")
     if parts[0].mapping is None or parts[0].mapping.layout.kind != "csv":
         return texts
     used = {path for part in parts for path in part.paths()}
@@ -88,7 +92,12 @@ class Omissions:
 
     def doubts(self) -> Iterator[Doubt]:
         """Yields a question for each field that may have been left out."""
-        for field, rows, what in self._suspects():
+        is_asked = np.zeros_like(self.left_out)
+        for doubt, rows in find_unread(self.log, self.parts):
+            is_asked |= self._padded(rows)
+            yield doubt
+        for field, suspects, what in self._suspects():
+            rows = suspects & ~is_asked
             if rows.any():
                 example = shorten(" ".join(self.lines[int(rows.argmax())].as_py().split()), 160)
                 evidence = clean(f"the draft leaves out {what}: `{example}`")
@@ -97,13 +106,15 @@ class Omissions:
     def _suspects(self) -> Iterator[tuple[str, Bool, str]]:
         """Yields a field that may be missing, the lines that may have it, and what those are."""
         without_clock = ~self._has(*CLOCKS) & ~self._meant("report", "summary")
-        for field, expression in self.parts[0].log.clock_labels.items():
+        # Beside a table's subject, gaps in clocks block no pass.
+        needs_clocks = not self.log.is_table or self.parts[0].subject.is_messages
+        for field, expression in self.parts[0].log.clock_labels.items() if needs_clocks else ():
             # If the draft maps this clock, an understood line without it shows another's, such as a
             # message's.
             rows = without_clock & self.left_out if field in self._targets() else without_clock
             yield field, self._matching(rows, expression), "a clock value"
 
-        for field in self._targets() & CLOCKS.keys():
+        for field in self._targets() & CLOCKS.keys() if needs_clocks else ():
             yield field, self._unread_receipts(), "what may be the receipt of a message"
         for part in self.parts:
             yield from self._spare_names(part)
@@ -126,6 +137,9 @@ class Omissions:
             )
 
         entries = self._matching(self._matching(suspects | of_servers, _INDEX), _COMMAND)
+        entries &= ~self._has("raft.log_from") & ~(
+            self._meant("commit") & bool(self.parts[0].log.label)
+        )
         yield (
             "smr.command",
             entries & ~self._matching(entries, _any_word("@talk")),
@@ -287,6 +301,7 @@ class Omissions:
         """
         rows = self._has("commit.txn") & ~self._has("commit.vote", "commit.decision")
         is_undecided = self._matching(rows, _any_word("@undecided"))
+        is_undecided |= self._meant(UNDER_WAY, "send", "receive")
         is_under_way = is_undecided & ~self._matching(rows, _any_word("@hedges"))
         return rows & ~is_under_way
 
@@ -362,7 +377,10 @@ class Omissions:
         return self._padded(np.any([self.log.present(None), *present], axis=0))
 
     def _meant(self, *meanings: str) -> Bool:
-        return self._padded(self.parts[0].log.meant(*meanings))
+        main = self.parts[0]
+        rows = np.zeros_like(main.drafted)
+        rows[main.drafted] = main.log.meant(*meanings)
+        return self._padded(rows)
 
     def _padded(self, rows: Bool) -> Bool:
         return concat(rows, self.padding)

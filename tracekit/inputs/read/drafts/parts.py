@@ -18,7 +18,16 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.doubts import with_doubts, with_questions
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Tables, inline
-from tracekit.inputs.read.drafts.subjects.meanings import CALLS, Subject, Subjects, subjects_about
+from tracekit.inputs.read.drafts.subjects import calls
+from tracekit.inputs.read.drafts.subjects.meanings import (
+    CALLS,
+    MESSAGES,
+    SUBJECTS,
+    Subject,
+    Subjects,
+    subjects_about,
+)
+from tracekit.inputs.read.drafts.subjects.surroundings import Surroundings
 from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
 from tracekit.inputs.read.language.mapping_parser import parse_mapping
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
@@ -85,9 +94,15 @@ class Part:
                 has_content = np.zeros_like(self.drafted)
         is_vague = np.zeros_like(self.drafted)
         is_vague[self.drafted] = self.log.present(UNFITTED if self.log.templates else None)
+        rows: Bool = has_content & self.drafted & ~is_vague & ~self.ignored
+        return rows
+
+    @cached_property
+    def ignored(self) -> Bool:
+        """Which rows of the whole log the subject has no use for."""
+        rows = np.zeros_like(self.drafted)
         for path, texts in self.log.ignore.items():
-            is_vague[self.drafted] |= self.log.table.column(path).matching(texts)
-        rows: Bool = has_content & self.drafted & ~is_vague
+            rows[self.drafted] |= self.log.table.column(path).matching(texts)
         return rows
 
     @property
@@ -137,6 +152,7 @@ class Parts:
 
     about: the families of checks that the user has asked for. Their subjects are tried first, and
         exclude others.
+    beside: the `Surroundings` of a table's calls or locks, if they have rows of their own.
     """
 
     def __init__(self, log: LogColumns, layout: Sequence[str], about: Collection[str]) -> None:
@@ -146,12 +162,52 @@ class Parts:
         self.wanted = subjects_about(about)
         subject, tables, view = Subjects(log).best(self.wanted)
         self.main = Part(subject, tables, layout, view, ~log.present(None))
-        self.is_asked = bool(about) and subject in self.wanted
+        self.beside: Part | None = None
+        if log.is_table and subject.topic in (CALLS, MESSAGES, "locks"):
+            self._set_apart(Surroundings(log))
+        self.is_asked = bool(about) and self.main.subject in self.wanted
+
+    def _set_apart(self, around: Surroundings) -> None:
+        """Drafts a table's calls or locks without their surroundings, and then adds those."""
+        if around.is_empty or around.rows.all() or around.exchange.seq:
+            return
+        main = self._draft_between(around)
+        if main is None:
+            return
+
+        # A clock is a process's only if the calls name that process, and keep their place in it.
+        has_intervals = not {"start", "duration"}.isdisjoint(main.columns)
+        if has_intervals or set(main.paths("process")) != set(around.exchange.actor.values()):
+            around.exchange.clocks.own.clear()
+        lines = _extend(main.tables.lines, around.clock_lines(), around.run_lines())
+        main = replace(main, tables=replace(main.tables, lines=lines))
+
+        rows = around.rows | (main.ignored & bool(around.clock_lines()))
+        beside = None
+        if rows.any():
+            tables = around.tables(has_intervals=has_intervals)
+            beside = Part(SUBJECTS[-1], tables, self.layout, around.log.select(rows), rows)
+            beside = beside if beside.understood.any() else None
+        if beside is None or self.conditions([main, beside]):
+            self.main = main
+            self.beside = beside
+
+    def _draft_between(self, around: Surroundings) -> Part | None:
+        """Returns the calls or locks in the rows that are not surroundings, if they can decide."""
+        log = around.calls()
+        rows = ~around.rows
+        subject, tables, view = Subjects(log).best(self.wanted)
+        main = Part(subject, tables, self.layout, view, rows)
+        if subject.topic in (CALLS, "locks") and main.can_decide:
+            return main
+        writes = calls.calls(log, has_states=True) if around.has_states else None
+        store = next(one for one in SUBJECTS if one.build is calls.calls)
+        return Part(store, writes, self.layout, log, rows) if writes else None
 
     def coexisting(self) -> list[Part]:
         """Drafts the rows that the main subject leaves, for each subject that may share its log."""
-        parts = [self.main]
-        left = ~self.main.understood
+        parts = [self.main, self.beside] if self.beside else [self.main]
+        left = ~np.any([part.understood for part in parts], axis=0)
         drafter = None
         for subject in self.wanted:
             is_new = subject.coexists and all(part.subject.topic != subject.topic for part in parts)
@@ -171,6 +227,8 @@ class Parts:
         rows = self.main.understood
         if self.main.subject not in self.wanted or not rows.any():
             return
+        if self.log.is_table:
+            topics.add(MESSAGES)
         if "lock.mode" in self.main.columns:  # "read" and "write" are the modes of its locks
             topics.add(CALLS)
         drafter = Subjects(self.log.select(rows))
@@ -253,7 +311,7 @@ def _repeats(part: Part, other: Part) -> bool:
 
 def _separating(log: LogColumns, part: Part, others: Bool) -> Iterator[Condition]:
     """Tries the columns that say what happened, and then all others."""
-    for path in dict.fromkeys([MEANING, *part.paths("f"), *log.paths]):
+    for path in dict.fromkeys([MEANING, *log.label_columns(), *part.paths("f"), *log.paths]):
         if not log.present(path)[part.understood].all():
             continue
         own = log.labels(path, part.understood)
@@ -268,6 +326,20 @@ def _sections(lines: Sequence[str]) -> Iterator[tuple[str, list[str]]]:
     starts = [number for number, line in enumerate(lines) if HEADER.fullmatch(line)]
     for start, end in zip(starts, [*starts[1:], len(lines)], strict=True):
         yield lines[start].strip("[]"), [line for line in lines[start + 1 : end] if line]
+
+
+def _extend(lines: Sequence[str], fields: Sequence[str], facts: Sequence[str]) -> list[str]:
+    """Adds lines to each table of events or operations, and to [run]."""
+    sections = list(_sections(lines))
+    if facts and all(name != "run" for name, _ in sections):
+        sections.append(("run", []))
+    has_several = sum(name == "event" for name, _ in sections) > 1
+    extended = []
+    for name, body in sections:
+        header = "[[event]]" if name == "event" and has_several else f"[{name}]"
+        more = {"event": fields, "operation": fields, "run": facts}.get(name, ())
+        extended += [header, *body, *more, ""]
+    return extended[:-1]
 
 
 def _merge(sections: Sequence[tuple[str, list[str]]]) -> list[str]:

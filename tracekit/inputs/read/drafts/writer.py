@@ -13,6 +13,7 @@ from tracekit.inputs.read.drafts.doubts import with_questions
 from tracekit.inputs.read.drafts.log_columns import SHOWN, Doubt, LogColumns, Tables, inline
 from tracekit.inputs.read.drafts.omissions import Omissions
 from tracekit.inputs.read.drafts.parts import Part, Parts
+from tracekit.inputs.read.drafts.unread_evidence import unused_columns
 
 FIELDS = (
     "f",
@@ -76,8 +77,13 @@ class Writer:
             top.append("one_recorder = true    # the lines are in the order of their events")
         lines = [*top, "", *self.layout, *lines, *_list_unused(main.log, lines)]
         meant = np.bincount(self.files, main.understood).astype(int)
+        unused = unused_columns(self.parts.log, parts) if main.log.is_table else []
         return replace(
-            main.tables, lines=lines, topic=main.subject.topic, meant=tuple(meant.tolist())
+            main.tables,
+            lines=lines,
+            topic=main.subject.topic,
+            meant=tuple(meant.tolist()),
+            unused=tuple(unused),
         )
 
     def _with_other_subjects(self, lines: list[str]) -> tuple[list[str], list[Part]]:

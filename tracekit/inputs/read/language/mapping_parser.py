@@ -33,7 +33,8 @@ from tracekit.inputs.read.language.mapping import (
 from tracekit.inputs.read.language.mapping_text import MappingText
 from tracekit.inputs.read.language.message_templates import Template
 from tracekit.inputs.read.language.source_parser import parse_sources, selects_rows
-from tracekit.trace.origins.subjects import CORE_SUBJECTS
+from tracekit.trace.origins.subjects import CORE_SUBJECTS, NEEDLESS_FOR
+from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.run import DEFAULTS, Run, about_subjects
 from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.vocabulary.span import SPAN_ID
@@ -421,9 +422,9 @@ def _pop_questions(
                     _parse_other_reading(file, sort, target, reading, table) for reading in readings
                 ]
             else:
-                questions.append(
-                    _about_table(f"{title_of(file.path)} ({sort}.{target}): {entry}", table)
-                )
+                question = f"{title_of(file.path)} ({sort}.{target}): {entry}"
+                evidence = [target] if sort == "unread" and target in NEEDLESS_FOR else []
+                questions.append(_about_table(question, table, evidence))
     return questions
 
 
@@ -461,14 +462,17 @@ def _require(file: MappingText, table: dict[str, Any], name: str, *required: str
             )
 
 
-def _about_table(question: str, table: Mapping[str, Any]) -> str:
-    """A question about some of the rows concerns only the checks that read their fields."""
+def _about_table(question: str, table: Mapping[str, Any], evidence: Sequence[str]) -> str:
+    """A question about some of the rows concerns only the checks that read their fields.
+
+    evidence: the field that it says is unread, if some checks can do without that.
+    """
     if not selects_rows(table):
-        return question
+        return about_subjects(question, [ANY_FIELD, *evidence]) if evidence else question
     subjects = {
         target.partition(".")[0] for target in table if "." in target or target in CORE_SUBJECTS
     }
-    return about_subjects(question, subjects)
+    return about_subjects(question, subjects and {*subjects, *evidence})
 
 
 def _almost_key(name: str, missing: Sequence[str]) -> str | None:

@@ -57,7 +57,7 @@ def _without_calls(chunk: Trace) -> Bool:
 def _columns(sample: Trace) -> set[str]:
     """Raft's fields, and those that order events. An `index` that some events lack orders none."""
     order = {"message", "peer", *(["index"] if having(sample, "index").all() else [])}
-    applied = APPLY_VERB if sample.run.is_described else ()
+    applied = APPLY_VERB if sample.run.is_printed else ()
     return _fields(sample, "raft.", "fault.", *applied) | (
         sample.columns.keys() & (order | FOR_WITNESSES)
     )
@@ -86,7 +86,7 @@ def _fits_windows(sample: Execution) -> bool:
 
     What described lines prove about a log depends on all earlier leaders.
     """
-    if sample.trace.run.is_described and "raft.log_from" in sample.trace:
+    if sample.trace.run.is_printed and "raft.log_from" in sample.trace:
         return False
     channels = sample.trace.run.channels
     by_position = (
@@ -112,7 +112,7 @@ def _carry(window: Window) -> Carry:
 def _compares_applied(sample: Execution) -> bool:
     """Otherwise the rule compares committed entries, which takes the logs."""
     trace = sample.trace
-    if OBSERVED in trace or (trace.run.is_described and "raft.log_from" in trace):
+    if OBSERVED in trace or (trace.run.is_printed and "raft.log_from" in trace):
         return False
     return _is_one_group(sample) and sample.derive(Raft).appliers > 1
 

@@ -48,8 +48,11 @@ KNOWN_CALLS = {
 }
 
 
-def calls(log: LogColumns) -> Tables | None:
-    """Drafts tables for calls whose names are in a column or in sentences."""
+def calls(log: LogColumns, *, has_states: bool = False) -> Tables | None:
+    """Drafts tables for calls whose names are in a column or in sentences.
+
+    has_states: whether other rows show what the replicas hold, so that writes need no reads.
+    """
     f = MEANING if log.templates else log.of_words(CALLS, set(CALLS.values()), 0.5)
     timed = log.named("duration") or (log.named("start") and log.named("end"))
     if not f and (
@@ -86,7 +89,7 @@ def calls(log: LogColumns) -> Tables | None:
             return None
 
     untimed = not (log.named("start") or log.named("duration") or drafter.phase)
-    if untimed and not {"read", "cas", "inc"} & set(drafter.names.values()):
+    if untimed and not has_states and not {"read", "cas", "inc"} & set(drafter.names.values()):
         return None  # these are events of a queue or a lock
     if "queue" in map(str.lower, log.paths):  # otherwise these are the calls of a stack
         drafter.names |= {

@@ -50,6 +50,7 @@ class Clocks:
     own: by `vclock` and `lamport`, if the log has them, and then by act: the column with the
         process's own clock.
     stamps: all columns that could hold a clock, parsed.
+    carried: by `vclock` and `lamport`, the column in which a receive has its message's clock.
     groups: the columns that were put together from one column per process, with these.
     """
 
@@ -58,6 +59,7 @@ class Clocks:
         self.log = parties.log
         self.own: dict[str, dict[str, str]] = {}
         self.stamps: dict[str, Stamps] = {}
+        self.carried: dict[str, str] = {}
         self.groups = self._join_components()
         for target, find in (("vclock", self._vectors), ("lamport", self._counts)):
             self.stamps |= (mended := find())
@@ -71,6 +73,47 @@ class Clocks:
         self.vectors = parties.by_act(
             {act: self.stamps[path] for act, path in self.own.get("vclock", {}).items()}
         )
+
+    def find_carried(self) -> None:
+        """Finds the clocks that receives copy from their messages, unless they serve as ids."""
+        for target in self.own if self.log.is_table else ():
+            paths = (path for path in self._named_carried(target) if self._fits_sends(path, target))
+            if path := next(paths, None):
+                self.carried[target] = self.log.take(path)
+
+    def _named_carried(self, target: str) -> list[str]:
+        """Returns the unused columns of receives that are named like a message's clock."""
+        receives = self.parties.rows[RECEIVE]
+        paths = []
+        for path, stamps in self.stamps.items():
+            filled = [stamp for k in receives if (stamp := stamps[k]) is not None]
+            are_vectors = any(isinstance(stamp, dict) or len(stamp) > 1 for stamp in filled)
+            if path in self.log.used or not filled or are_vectors != (target == "vclock"):
+                continue
+            if path.rpartition(".")[0] in self.stamps or not has_word(path, "@carried @envelope"):
+                continue
+            # `sent_time` may be a time of day, which is far above any counter.
+            is_small = max(map(_total, filled)) <= 10 * self._highest(target)
+            if has_word(path, "@logical") or (has_word(path, "@stamp @lamport") and is_small):
+                paths.append(path)
+        return paths
+
+    def _own_stamps(self, target: str) -> Stamps:
+        own = self.own[target]
+        return self.parties.by_act({act: self.stamps[path] for act, path in own.items()})
+
+    def _highest(self, target: str) -> int:
+        return max((_total(stamp) for stamp in self._own_stamps(target) if stamp), default=0)
+
+    def _fits_sends(self, path: str, target: str) -> bool:
+        """Whether most of a column's clocks are those of some send, if the log has sends."""
+        parties = self.parties
+        if not parties.rows[SEND] or len(parties.names) == 1:
+            return has_word(path, "@logical clock") or words(path)[-1] != "time"
+        own = self._own_stamps(target)
+        sent = {_total(stamp) for k in parties.rows[SEND] if (stamp := own[k])}
+        received = [_total(stamp) for k in parties.rows[RECEIVE] if (stamp := self.stamps[path][k])]
+        return sum(total in sent for total in received) >= MOST * len(received)
 
     def _join_components(self) -> dict[str, list[str]]:
         """Adds a column for each group of columns whose names end in numbers or process names."""
@@ -188,7 +231,7 @@ class Clocks:
         steps = []
         for k, act in enumerate(self.parties.acts[:MAX_SCORED]):
             if act in own and (clock := self.stamps[own[act]][k]) is not None:
-                total = sum(clock.values() if isinstance(clock, dict) else clock)
+                total = _total(clock)
                 steps.append(Step(k, total - last.get(who[k], 0), who[k] in last))
                 last[who[k]] = total
         return steps
@@ -247,12 +290,14 @@ class Clocks:
         silent = iter(sorted({*filter(None, parties.peer)} - {*parties.names}))
         return [own.get(k) or next(silent, f"component {k}") for k in range(max(size, len(own)))]
 
-    def lines(self, idle: Collection[str], *, matched: bool) -> list[str]:
+    def lines(self, idle: Collection[str], *, matched: bool, is_beside: bool) -> list[str]:
         """Writes the lines for the clocks, and asks about those that cannot be judged in full.
 
         idle: words in the meanings of lines that may only print a clock. They do if it never grows
             there.
         matched: whether ids say which receive belongs to which send.
+        is_beside: whether the log has another subject. Then any line may only print the clock, and
+            nothing is asked.
         """
         lines = []
         meanings = self.log.cells(MEANING)
@@ -262,15 +307,23 @@ class Clocks:
             still = {meanings[step.row] for step in steps} - {
                 meanings[step.row] for step in steps if step.size > 0
             }
-            printing = sorted(word for word in still if word and {*words(word)} & {*idle})
+            printing = sorted(
+                word for word in still if word and (is_beside or {*words(word)} & {*idle})
+            )
             for source in sources:
                 if printing:
                     source.setdefault("unless", {}).setdefault(MEANING, []).extend(printing)
                 if source["column"] in self.groups:
                     source["list"] = self.groups[source.pop("column")]
-            if question := self._question(own, steps, matched=matched):
+            if not is_beside and (stamp := self._unread_stamp(target, matched=matched)):
+                question = f"`{stamp}` looks like the clock of a received message, but is not read."
+                lines.append(f'unread."carried.{target}" = {inline(question)}')
+            if not is_beside and (question := self._question(target, steps, matched=matched)):
                 lines.append(f"unread.{target} = {inline(question)}")
             lines += self.log.lines(target, sources)
+            if target in self.carried:
+                carried = self.parties.sources({RECEIVE: self.carried[target]})
+                lines += self.log.lines(f"carried.{target}", carried)
         return lines
 
     def name_lines(self) -> list[str]:
@@ -291,8 +344,34 @@ class Clocks:
                 return log.line("name", path, when={path: printing})
         return []
 
-    def _question(self, own: Mapping[str, str], steps: Sequence[Step], *, matched: bool) -> str:
+    def _unread_stamp(self, target: str, *, matched: bool) -> str | None:
+        """With ids, each receive is compared with its send, so only a clear name raises a doubt."""
+        if not self.log.is_table or target in self.carried:
+            return None
+        paths = self._named_carried(target)
+        return next((path for path in paths if has_word(path, "@logical") or not matched), None)
+
+    def keep_event_clocks(self) -> None:
+        """Forgets the clocks that may be the versions of a store's data.
+
+        A version stands still at reads, or merges when an update is applied and not when it
+        arrives. The rules for the clocks of events would accuse it.
+        """
+        acts = self.parties.acts
+        for target, own in list(self.own.items()):
+            steps = [step for step in self._steps(own) if step.is_later]
+            internal = [step.size for step in steps if acts[step.row] == INTERNAL]
+            received = [step.size for step in steps if acts[step.row] == RECEIVE]
+            stands_still = 0 in internal or 0 in received
+            often_falls = sum(size < 0 for size in internal) > max(1, len(internal) / 10)
+            merges_late = max(internal, default=0) > 1 == max(received, default=0)
+            has_name = all(is_named(path, target) for path in own.values())
+            if stands_still or often_falls or merges_late or not has_name:
+                del self.own[target]
+
+    def _question(self, target: str, steps: Sequence[Step], *, matched: bool) -> str:
         parties = self.parties
+        own = self.own[target]
         needs_messages = "vclock" not in self.own or any(
             map(self.log.named, ("message", "to", "from", "peer"))
         )
@@ -308,9 +387,14 @@ class Clocks:
             )
 
         is_blind = any(parties.acts[step.row] == RECEIVE and step.size <= 1 for step in steps)
-        if is_blind and not matched and RECEIVE not in parties.peers:
+        is_compared = matched or RECEIVE in parties.peers or target in self.carried
+        if is_blind and not is_compared:
             return (
                 "Some receives merge nothing into their clock, and no column names the sender. "
                 "Map `peer` or `message`."
             )
         return ""
+
+
+def _total(clock: list[int] | dict[str, int]) -> int:
+    return sum(clock.values() if isinstance(clock, dict) else clock)

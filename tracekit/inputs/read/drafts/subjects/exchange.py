@@ -9,7 +9,7 @@ from collections.abc import Collection
 from itertools import product
 
 from tracekit.base.arrays import Bool
-from tracekit.inputs.read.drafts.guesses import is_named
+from tracekit.inputs.read.drafts.guesses import has_word, is_logical_clock, is_named, words
 from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, inline
 from tracekit.inputs.read.drafts.subjects.clocks import MAX_OPTIONS, Clocks
 from tracekit.inputs.read.drafts.subjects.parties import (
@@ -18,6 +18,7 @@ from tracekit.inputs.read.drafts.subjects.parties import (
     RECEIVE,
     SEND,
     SOME,
+    Kinds,
     Parties,
 )
 from tracekit.inputs.read.language.message_templates import MEANING
@@ -25,6 +26,8 @@ from tracekit.inputs.read.language.message_templates import MEANING
 SCOPES = (None, "sender", "channel")
 """Where an id may be unique: in the run, for its sender, or between its two ends. These are the
 values of `per`."""
+BESIDE = 'undecidable = ["clock.*", "channel.*"]    # gaps in clocks and messages block no pass'
+"""The line of [run] for a table that has another subject."""
 CHECKS = {"vclock": "clock.vector", "lamport": "clock.lamport"}
 
 
@@ -40,13 +43,14 @@ class Exchange(Parties):
     claims: the checks of the clocks.
     """
 
-    def __init__(self, log: LogColumns, rows: Bool) -> None:
-        super().__init__(log, rows)
+    def __init__(self, log: LogColumns, rows: Bool, kinds: Kinds | None = None) -> None:
+        super().__init__(log, rows, kinds)
         self.clocks = Clocks(self)
         self.ids, self.per = self._find_ids()
         log.used.update(self.ids.values())
         keys = {key for clock in self.clocks.vectors if isinstance(clock, dict) for key in clock}
         self.renamed = {name: key for key, name in self.translation(keys).items()}
+        self.clocks.find_carried()
         self.claims = [CHECKS[target] for target in self.clocks.own]
 
     def _find_ids(self) -> tuple[dict[str, str], str | None]:
@@ -57,15 +61,20 @@ class Exchange(Parties):
         """
         named = self.log.ranked("message")
         paths = list(dict.fromkeys([*named, *self.log.free()])) if self.kind else []
+        stamps = [path for path in paths if path in self.clocks.stamps]
+        paths = [path for path in paths if _may_be_id(path)]
+        named = list(filter(_may_be_id, named))
         pointers = [
             path for path in paths if not any(self.log.cells(path)[k] for k in self.rows[SEND])
         ]
         stamped = [own[SEND] for own in self.clocks.own.values() if own.get(SEND) in self.log.paths]
         pairs = [*zip(paths, paths, strict=True), *product(named, pointers[:MAX_OPTIONS])]
-        pairs += product(stamped, (path for path in paths if path in self.clocks.stamps))
+        pairs += product(stamped, stamps)
         best: tuple[float, dict[str, str], str | None] = (0, {}, None)
         for (sent, got), per in product(pairs, SCOPES):
             is_id = sent == got and is_named(sent, "message")
+            if per and self.log.is_table:  # A request's id repeats because it is not a message's.
+                is_id = is_id and has_word(words(sent)[0], "@message_label")
             if best[0] < 1:
                 share = self._share_matched(sent, got, SCOPES.index(per) + 1, is_id=is_id)
             else:
@@ -104,6 +113,11 @@ class Exchange(Parties):
         matched = [
             (receive, sender) for receive in receives if (sender := sender_of.get(receive[:width]))
         ]
+        if is_id and any(receive[1] not in (sender, None) for receive, sender in matched):
+            return 0
+        have_senders = all(receive[1] for receive in receives)
+        if len(sender_of) < len(sends) and have_senders and receives:
+            return 0  # Each copy of a multicast is a message of its own channel.
         if is_id:  # with one process, the other ends are in other logs
             if len(self.names) == 1:
                 return bool(sends or receives) and not matched
@@ -156,9 +170,11 @@ class Exchange(Parties):
         ]
         return self.log.lines("peer", self.peer_sources()) + (ids or missing) if self.kind else []
 
-    def clock_lines(self, idle: Collection[str] = ("report",)) -> list[str]:
+    def clock_lines(
+        self, idle: Collection[str] = ("report",), *, is_beside: bool = False
+    ) -> list[str]:
         """Writes the lines for logical clocks. See `Clocks.lines`."""
-        return self.clocks.lines(idle, matched=bool(self.ids))
+        return self.clocks.lines(idle, matched=bool(self.ids), is_beside=is_beside)
 
     def run_lines(self, *, always: bool = False) -> list[str]:
         """Writes what clocks need, and the line that lists the processes.
@@ -176,3 +192,7 @@ class Exchange(Parties):
         if any(isinstance(clock, list) for clock in self.clocks.vectors):
             return [f"{line}    # in the order of the vector clocks' components", *once]
         return [line, *once] if always else once
+
+
+def _may_be_id(path: str) -> bool:
+    return not is_logical_clock(path) and not is_named(path, "snapshot.id")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import fnmatch
 import re
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import islice
@@ -24,6 +24,7 @@ from tracekit.inputs.read.drafts.guesses import (
 )
 from tracekit.inputs.read.drafts.log_columns import (
     ONLY_EVENTS,
+    PRINTED,
     LogColumns,
     Tables,
     as_key,
@@ -41,11 +42,12 @@ from tracekit.inputs.read.drafts.prose.sentences import (
     sentences_of,
     unread,
 )
-from tracekit.inputs.read.drafts.subjects import calls
+from tracekit.inputs.read.drafts.subjects import calls, labels
 from tracekit.inputs.read.drafts.subjects import protocol_columns as protocols
-from tracekit.inputs.read.drafts.subjects.exchange import Exchange
+from tracekit.inputs.read.drafts.subjects.exchange import BESIDE, Exchange
+from tracekit.inputs.read.drafts.subjects.parties import RECEIVE, SEND
 from tracekit.inputs.read.drafts.subjects.protocol_columns import Fields
-from tracekit.inputs.read.drafts.subjects.snapshots import snapshots
+from tracekit.inputs.read.drafts.subjects.snapshots import cuts, snapshots
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.rows.table import add_templates
 from tracekit.trace.columns import matching
@@ -72,6 +74,7 @@ class Subject:
     coexists: whether it is looked for in the lines that another subject leaves. Vague ones would be
         found in chatter.
     needs: words of which a row or a column's name must have one. Without it, no message is read.
+    read_label: replaces `read` for the labels of a table.
     """
 
     topic: str
@@ -80,6 +83,7 @@ class Subject:
     build: Callable[[LogColumns], Tables | None]
     coexists: bool = False
     needs: str = ""
+    read_label: Reader | None = None
 
     @property
     def is_calls(self) -> bool:
@@ -136,7 +140,7 @@ class Subjects:
         """Yields the tables of a subject for each column that says something about it."""
         if subject.needs and not _mentions(self.log, subject.needs):
             return
-        for column, view in _views(self.log, self.messages, subject.read):
+        for column, view in _views(self.log, self.messages, subject):
             if tables := subject.build(view):
                 shown = column or next((path for path in self.prose if not tables.checkable), "")
                 lines = _templates(shown, self.messages[shown], view) if shown else []
@@ -202,7 +206,7 @@ def _is_message(log: LogColumns, path: str) -> bool:
 
 
 def _views(
-    log: LogColumns, messages: dict[str, list[Sentence]], read: Reader | None
+    log: LogColumns, messages: dict[str, list[Sentence]], subject: Subject
 ) -> Iterator[tuple[str, LogColumns]]:
     """Yields the log with the templates of each column that a reader understands.
 
@@ -210,34 +214,39 @@ def _views(
     """
     views = []
     for column, sentences in messages.items():
-        if templates := mine(sentences, read) if read else []:
-            table = log.table.take(np.arange(len(log.table)))
-            slots = [
-                name
-                for name in add_templates(table, column, templates)
-                if table.column(name).present.any()
-            ]
-            used = log.used | {MEANING} | (set() if is_named(column, "raft.role") else {column})
-            paths = list(dict.fromkeys([*log.paths, *slots]))
-            if MEANING in slots:
-                views.append(
-                    (
-                        column,
-                        LogColumns(
-                            table=table,
-                            paths=paths,
-                            log=log.log,
-                            file=log.file,
-                            text=log.text,
-                            templates=templates,
-                            used=used,
-                        ),
-                    )
-                )
+        is_label = log.is_table and not _is_prose(log, column)
+        read = (is_label and subject.read_label) or subject.read
+        templates = mine(sentences, read) if read else []
+        says_more = any(
+            template.meaning not in (SEND, RECEIVE, labels.UNDER_WAY) for template in templates
+        )
+        if not templates or (read is subject.read_label and not says_more):
+            continue
+        table = log.table.take(np.arange(len(log.table)))
+        slots = [
+            name
+            for name in add_templates(table, column, templates)
+            if table.column(name).present.any()
+        ]
+        view = replace(
+            _unclaimed(log),
+            table=table,
+            paths=list(dict.fromkeys([*log.paths, *slots])),
+            templates=templates,
+            label=column if is_label else "",
+        )
+        view.used |= {MEANING} if is_named(column, "raft.role") else {MEANING, column}
+        if MEANING in slots:
+            views.append((column, view))
     yield from sorted(
         views, key=lambda view: (-len(view[1].words(MEANING)), -view[1].present(MEANING).sum())
     )
-    yield "", replace(log, used=set(log.used), ignore={}, needed=set())
+    yield "", _unclaimed(log)
+
+
+def _unclaimed(log: LogColumns) -> LogColumns:
+    """Returns a copy in which one subject can take columns without taking them from the others."""
+    return replace(log, used=set(log.used), ignore={}, needed=set())
 
 
 def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tables | None:
@@ -258,8 +267,10 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
     else:
         exchange = Exchange(log, fields.rows)
         kind = exchange.kind
-        clocks = exchange.clock_lines()
+        is_beside = log.is_table and bool(fields.lines)
+        clocks = exchange.clock_lines(is_beside=is_beside)
         run = exchange.run_lines()
+        run += [BESIDE] if is_beside and clocks else []
         idle = exchange.clocks.name_lines()
         mapped = exchange.process_lines() + exchange.kind_lines() + exchange.message_lines()
         mapped += protocols.known_leader(log, exchange) if "raft.election-safety" in claims else []
@@ -269,7 +280,8 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
 
     mapped += log.time("time_ns", log.take(log.time_column("time", fields.rows)))
     if not any(line.startswith("name =") for line in fields.lines):
-        mapped += _name(log, kind, raft="raft.term-monotonic" in claims) or idle
+        mapped += _name(log, kind, fields.names, raft="raft.term-monotonic" in claims) or idle
+    run += [PRINTED] if fields.names is not None else []
     if claims:
         run.append(
             f"claims = {inline([*claims, DEFAULTS])}    # what these fields decide, "
@@ -311,7 +323,9 @@ def _plain(log: LogColumns) -> Fields:
     return Fields([], log.present(MEANING) if log.templates else ~log.present(None))
 
 
-def _name(log: LogColumns, kind: str | None, *, raft: bool) -> list[str]:
+def _name(
+    log: LogColumns, kind: str | None, names: Mapping[str, str] | None, *, raft: bool
+) -> list[str]:
     """Writes the line for an event's name.
 
     Raft's names are translated to those that its checks know.
@@ -323,6 +337,9 @@ def _name(log: LogColumns, kind: str | None, *, raft: bool) -> list[str]:
         for word in log.words(path)
         if raft and (event := RAFT_EVENTS.get("".join(words(word))))
     }
+    if names is not None:  # The messages keep their own names, since none of their fields is read.
+        sources = [{"constant": name, "when": {MEANING: [word]}} for word, name in names.items()]
+        return assignment("name", [*sources, *(log.source(path) for path in columns[:1])])
     if known:
         return assignment("name", [{"column": columns, "values": known, "keep": True}])
     return log.line("name", next((path for path in columns if path != kind), None))
@@ -342,6 +359,7 @@ SUBJECTS = (
         readers.raft,
         partial(_events, protocols.raft),
         coexists=True,
+        read_label=labels.raft,
     ),
     Subject(
         "commits",
@@ -349,6 +367,7 @@ SUBJECTS = (
         readers.commit,
         partial(_events, protocols.commit),
         coexists=True,
+        read_label=labels.commit,
     ),
     Subject("locks", "lock", readers.lock, partial(_events, protocols.lock), coexists=True),
     Subject("leaders", "lock timing", readers.leadership, partial(_events, protocols.leadership)),
@@ -362,6 +381,7 @@ SUBJECTS = (
     Subject("queues", "consistency queue", readers.queue, calls.queue),
     Subject("queues", "lock", readers.job, partial(_events, protocols.jobs)),
     Subject(CALLS, HISTORY, readers.call, calls.calls, coexists=True),
+    Subject("snapshots", "snapshot", message_readers.snapshot, cuts, needs="@snapshot record"),
     Subject(
         MESSAGES, "clock channel", message_readers.message, partial(_events, _plain), coexists=True
     ),

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
+from itertools import filterfalse
 from operator import itemgetter
-from typing import Any
+from typing import Any, NamedTuple
 
 from tracekit.base.arrays import Bool
-from tracekit.inputs.read.drafts.guesses import KINDS, is_named, meaning
+from tracekit.inputs.read.drafts.guesses import KINDS, is_logical_clock, is_named, meaning
 from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Strings
 from tracekit.inputs.read.language.message_templates import MEANING
 
@@ -24,30 +25,29 @@ SOME = 0.2
 missing."""
 
 
+class Kinds(NamedTuple):
+    """The column that tells sends from receives, if there is one, and what its values mean."""
+
+    column: str | None
+    meanings: dict[str, str]
+
+
 class Parties:
     """The events of a log. Lists with a value per row follow `LogColumns.sample`.
 
     Attributes
     ----------
-    kind: the column that tells sends from receives, if there is one. kinds: what its values mean.
+    kind, kinds: see `Kinds`. They are searched for unless they are given.
     acts: by row, one of `ACTS`. rows: the rows of each.
     who, peer: by row, the process and the other end of its message.
     actor, peers: by act, the column for each of these.
     seq: the column that numbers each process's events, if the rows are in another order.
     """
 
-    def __init__(self, log: LogColumns, rows: Bool) -> None:
+    def __init__(self, log: LogColumns, rows: Bool, kinds: Kinds | None = None) -> None:
         self.log = log
-        kind = log.of_words(KINDS, (SEND, RECEIVE)) or log.of_words(KINDS, (RECEIVE,), 0.95)
-        kind_words = {word.lower() for word in log.words(kind or "") if _kind(word)}
-        if kind_words in ({"s"}, {"r"}):
-            kind = None
-        if RECEIVE in map(_kind, log.words(MEANING)):
-            kind = MEANING
-        self.kind: str | None = log.take(kind)
-        self.kinds = {
-            word: known for word in log.words(self.kind or MEANING) if (known := _kind(word))
-        }
+        self.kind, self.kinds = kinds or _find_kinds(log)
+        log.take(self.kind)
 
         self.actor = self._find_actor(rows)
         self.seq = self._restore_order()
@@ -164,7 +164,7 @@ class Parties:
         if not rows:
             return None
 
-        for path in dict.fromkeys([*named, *log.free()]):
+        for path in dict.fromkeys([*named, *filterfalse(is_logical_clock, log.free())]):
             cells = self.resolved(path, act) if path in named else log.cells(path)
             filled = [k for k in rows if cells[k] is not None]
             peers = [cells[k] for k in filled if cells[k] != self.who[k]]
@@ -180,6 +180,17 @@ class Parties:
                 if not may_be_chance:
                     return path
         return None
+
+
+def _find_kinds(log: LogColumns) -> Kinds:
+    column = log.of_words(KINDS, (SEND, RECEIVE)) or log.of_words(KINDS, (RECEIVE,), 0.95)
+    kind_words = {word.lower() for word in log.words(column or "") if _kind(word)}
+    if kind_words in ({"s"}, {"r"}):
+        column = None
+    if RECEIVE in map(_kind, log.words(MEANING)):
+        column = MEANING
+    known = {word: kind for word in log.words(column or MEANING) if (kind := _kind(word))}
+    return Kinds(column, known)
 
 
 def _kind(word: str) -> str | None:

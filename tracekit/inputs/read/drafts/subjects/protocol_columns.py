@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from itertools import accumulate
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, order_by
+from tracekit.base.arrays import Bool, combine_codes, order_by, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.inputs.read.drafts.guesses import (
     DECISIONS,
@@ -36,7 +36,9 @@ from tracekit.inputs.read.drafts.log_columns import (
 )
 from tracekit.inputs.read.drafts.subjects.exchange import Exchange
 from tracekit.inputs.read.drafts.subjects.parties import INTERNAL
+from tracekit.inputs.read.drafts.subjects.raft_logs import WRITES, RaftLogs, command_in
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
+from tracekit.inputs.read.language.verbs import short_verbs
 
 ROLES_IN_SENTENCES = ("leader", "follower", "candidate")
 LEADERS = {"leader": "lock.keep", "follower": "lock.expire"}
@@ -53,12 +55,14 @@ class Fields:
     rows: the rows that are events of the protocol.
     claims: the checks that these fields can decide. If empty, all of the protocol's checks.
     clients: whether the actors are clients and threads, as opposed to servers.
+    names: by meaning, the names of the events, if they are to be judged like described lines.
     """
 
     lines: list[str]
     rows: Bool
     claims: tuple[str, ...] = ()
     clients: bool = False
+    names: Mapping[str, str] | None = None
 
 
 def _meanings(log: LogColumns, *wanted: str) -> list[Source]:
@@ -173,16 +177,19 @@ def raft(log: LogColumns) -> Fields | None:
     voting = log.meant("vote")
     groups = (path for path in log.ranked("raft.group") if len(log.examples(path)) > 1)
     group = log.take(next(groups, None))
+    stated_term = log.take(log.named("raft.term"))
+    logs = RaftLogs(log, stated_term) if stated_term and log.is_table else None
     applied = _applied_commands(log, group)
-    term = log.take(log.named("raft.term") or (number(log) if role else None))
+    term = log.take(stated_term or (number(log) if role else None))
     vote = log.take(log.named("raft.vote"))
     candidate = None if vote else log.take(log.covering(voting, "candidate", share=0.5))
 
     rows = log.present(role) | log.present(vote) | log.meant("leader", "follower", "candidate")
     rows |= log.meant("follows") & log.present(term)
     rows |= voting & log.present(candidate)
-    if not term or not (rows.any() or log.named("raft.commit")):
-        return Fields(applied, log.meant("apply"), ("smr.slot-agreement",)) if applied else None
+    is_applied = log.meant(_applying(log))
+    if not term or not (rows.any() or log.named("raft.commit") or (logs and logs.has_entries)):
+        return Fields(applied, is_applied, ("smr.slot-agreement",)) if applied else None
 
     stated_roles = []
     if not role:
@@ -191,19 +198,24 @@ def raft(log: LogColumns) -> Fields | None:
         ]
     lines = log.translation("raft.role", role, _roles(log, role))
     lines += assignment("raft.role", stated_roles)
-    lines += _term_line(log, term, rows, is_state=bool(role or vote))
+    # A receive without its server's role may have the fields of the message.
+    heard = ["receive"] if (log.meant("receive") & ~log.present(role)).any() else []
+    own = {MEANING: heard} if heard else None
+    lagging = [step for step in (*WRITES, "commit", "apply") if logs and logs.lags(log.meant(step))]
+    lines += _term_line(log, term, rows, [*heard, *lagging], is_state=bool(role or vote))
     if vote:
-        lines += log.line("raft.vote", vote, **spelling_options(log, "raft.vote", vote))
+        lines += log.line("raft.vote", vote, **spelling_options(log, "raft.vote", vote), unless=own)
     lines += log.line(
         "raft.vote", candidate, when={MEANING: ["vote"]}, unless=_refusals(log, voting)
     )
 
-    indexes = {}
+    indexes = dict(logs.sources) if logs else {}
     for target in ("raft.commit", "raft.last_index", "raft.last_term"):
         beside_term = log.covering(log.present(term), target, share=0.5)
-        indexes[target] = log.take(beside_term or log.covering(log.meant("commit"), target))
-    for target, path in indexes.items():
-        lines += log.line(target, path)
+        if path := log.take(beside_term or log.covering(log.meant("commit"), target)):
+            indexes[target] = [*indexes.get(target, ()), log.source(path, unless=own)]
+    for target, sources in indexes.items():
+        lines += log.lines(target, sources)
 
     question = [] if role else _ask_for_victory(log)
     claims = {
@@ -211,28 +223,47 @@ def raft(log: LogColumns) -> Fields | None:
         "raft.one-vote-per-term": vote or candidate,
         "raft.term-monotonic": not question or log.meant("term", "restart").any(),
         "smr.slot-agreement": applied,
-        "raft.commit-index-monotonic": indexes["raft.commit"],
+        "raft.commit-index-monotonic": "raft.commit" in indexes,
     }
     lines += question + log.line("raft.group", group) + applied
 
-    events = (rows | log.meant("apply")) if rows.any() else log.present(term)
-    return Fields(lines, events, tuple(name for name in claims if claims[name]))
+    events = (rows | is_applied) if rows.any() else log.present(term)
+    names = (
+        _event_names(log, logs.steps, has_applies=bool(applied)) if logs and logs.sources else None
+    )
+    return Fields(lines, events, tuple(name for name in claims if claims[name]), names=names)
 
 
-def _term_line(log: LogColumns, term: str, rows: Bool, *, is_state: bool) -> list[str]:
+def _event_names(log: LogColumns, steps: Sequence[str], *, has_applies: bool) -> dict[str, str]:
+    """Returns the names that the verbs for a table's kinds of rows would give their events."""
+    verbs = short_verbs()
+    meanings = [*ROLES_IN_SENTENCES, "vote", *steps]
+    names = {one: verbs[one].constants["name"] for one in meanings if log.meant(one).any()}
+    if has_applies and _applying(log) not in names:
+        names[_applying(log)] = verbs["apply"].constants["name"]
+    return names
+
+
+def _term_line(
+    log: LogColumns, term: str, rows: Bool, foreign: Sequence[str], *, is_state: bool
+) -> list[str]:
     """Maps the term.
 
     Unless lines give a process's whole state, those without a meaning may have a message's term.
+
+    foreign: the meanings of the rows whose term is not their server's.
     """
     is_mixed = not is_state and rows.any() and (log.present(term) & ~rows).any()
-    when = {MEANING: [word for word in log.words(MEANING) if word != "apply"]} if is_mixed else None
+    others = (_applying(log), *foreign)
+    when = {MEANING: [word for word in log.words(MEANING) if word not in others]}
     # a victory belongs to the term in an earlier line
     is_bare = bool((rows & ~log.present(term)).any())
     return log.line(
         "raft.term",
         term,
         **spelling_options(log, "raft.term", term),
-        when=when,
+        when=when if is_mixed else None,
+        unless={MEANING: list(foreign)} if foreign and not is_mixed else None,
         carry=is_bare or None,
     )
 
@@ -297,14 +328,35 @@ def _without_hearsay(log: LogColumns) -> Source:
 
 def _applied_commands(log: LogColumns, group: str | None) -> list[str]:
     """Maps the command that a replica applies at each index."""
-    rows = log.meant("apply")
-    when = {MEANING: ["apply"]}
+    rows = log.meant(_applying(log))
+    when = {MEANING: [_applying(log)]}
     index, command = (log.covering(rows, role, share=0.3) for role in ("smr.index", "smr.command"))
+    if log.label and rows.any():
+        index = index or log.covering(rows, "raft.index", share=0.3)
+        command = command_in(log, rows, share=0.3)
     if not index or not command:
         return []
-    lines = log.line("smr.index", log.take(index), when=when)
+    lines = []
+    if log.label and _commits_contradict(log, index, command):
+        question = "The commits name several commands for one index, but are not read as applied."
+        lines.append(f'unread."smr.command" = {inline(question)}')
+    lines += log.line("smr.index", log.take(index), when=when)
     lines += log.line("smr.command", log.take(command), when=when)
     return lines + log.line("smr.machine", group)
+
+
+def _commits_contradict(log: LogColumns, index: str, command: str) -> bool:
+    """Whether a commit has another command than a row that commits or applies the same index."""
+    rows = log.meant("commit", "apply") & log.present(index) & log.present(command)
+    if _applying(log) == "commit" or not (rows & log.meant("commit")).any():
+        return False
+    indexes, commands = (log.table.column(path).codes[rows] for path in (index, command))
+    return len(unique(combine_codes(indexes, commands))) > len(unique(indexes))
+
+
+def _applying(log: LogColumns) -> str:
+    """Returns the meaning of the rows that apply commands. Commits do, if no other rows do."""
+    return "commit" if log.label and not log.meant("apply").any() else "apply"
 
 
 def leadership(log: LogColumns) -> Fields | None:
@@ -361,8 +413,11 @@ def commit(log: LogColumns) -> Fields | None:
         decided.append(log.source(decision, pattern=pattern, values=known))
     if vote and votes and all(votes.values()):
         voted.append(log.source(vote, values=votes))
-    rows = log.present(MEANING) | log.present(decision) | log.present(vote)
+    rows = log.present(MEANING) & ~log.meant("send", "receive")
+    rows |= log.present(decision) | log.present(vote)
     txn = log.take(log.named("commit.txn"))
+    if not txn and log.is_table and log.named("raft.term"):
+        return None  # Raft commits too.
     txn = txn or (log.take(log.shared_object(rows, rows)) if rows.any() else None)
     if not decided and not (voted and txn):
         return None

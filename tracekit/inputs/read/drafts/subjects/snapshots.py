@@ -19,6 +19,7 @@ from tracekit.base.exact_json import whole
 from tracekit.inputs.parse.numbers import without_separators
 from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named
 from tracekit.inputs.read.drafts.log_columns import (
+    PRINTED,
     SAMPLE,
     LogColumns,
     Source,
@@ -26,7 +27,7 @@ from tracekit.inputs.read.drafts.log_columns import (
     assignment,
     inline,
 )
-from tracekit.inputs.read.drafts.subjects.exchange import Exchange
+from tracekit.inputs.read.drafts.subjects.exchange import BESIDE, Exchange
 from tracekit.inputs.read.drafts.subjects.parties import MOST, RECEIVE, SEND
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.events.channels import EVERYONE, channel_contents
@@ -61,12 +62,21 @@ def snapshots(log: LogColumns) -> Tables | None:
     return drafter.tables() if drafter.arrivals else None
 
 
+def cuts(log: LogColumns) -> Tables | None:
+    """Drafts tables for a table in which processes record their states, and no marker is logged."""
+    if not log.label or any(has_word(label, "@marker") for label in log.all_labels()):
+        return None
+    exchange = Exchange(log, log.present(MEANING) & ~log.meant("summary"))
+    drafter = _Snapshots(log, exchange, marker={})
+    return drafter.tables() if drafter.has_cuts else None
+
+
 class _Snapshots:
     """A log of snapshots. Rows are numbered as in `LogColumns.sample`.
 
     Attributes
     ----------
-    marker: selects the sends and receives of markers.
+    marker: selects the sends and receives of markers. It is empty if they are not logged.
     arrivals, transfers: the rows that receive a marker, and those that send or receive another
         message.
     events: by the name of an event, the meanings of the lines that record it.
@@ -81,7 +91,7 @@ class _Snapshots:
         self.exchange = exchange
         self.marker = marker
         self.kind = str(exchange.kind)
-        self.markers = markers = {*self.where(marker)}
+        self.markers = markers = {*self.where(marker)} if marker else set[int]()
         self.arrivals = [k for k in exchange.rows[RECEIVE] if k in markers]
         self.transfers = [
             k for act in (SEND, RECEIVE) for k in exchange.rows[act] if k not in markers
@@ -92,6 +102,8 @@ class _Snapshots:
             for k in exchange.rows[SEND]
             if k in markers and exchange.peer[k] not in self.processes
         ]
+        if not exchange.peers and self.id_in([*markers]):  # The ids say where each marker went.
+            self.broadcasts = []
         self.events = {"record": self.meanings("record"), "channel_state": [], "in_channel": []}
         if {exchange.who[k] for k in self.rows("initiate")} - {
             exchange.who[k] for k in self.rows("record")
@@ -112,6 +124,21 @@ class _Snapshots:
         self._sort_channel_lines()
         self.notes = self.where({MEANING: self.events["in_channel"]})
         self.noted = next(iter(self.naming(self.notes)), None)
+
+    @property
+    def has_cuts(self) -> bool:
+        """Whether the recorded states are meant to form snapshots, and something can refute one.
+
+        Checkpoints that each process takes by itself need not be consistent.
+        """
+        states = Counter(self.exchange.who[k] for k in self.records)
+        if len(states) < 2:
+            return False
+        if "column" not in self._snapshot_id():
+            are_checkpoints = any(has_word(one, "checkpoint") for one in self.log.all_labels())
+            if are_checkpoints or len(set(states.values())) > 1:
+                return False
+        return bool(self.transfers or self.in_flight or any(self.exchange.clocks.vectors))
 
     def where(self, condition: Condition) -> list[int]:
         ((path, wanted),) = condition.items()
@@ -279,6 +306,8 @@ class _Snapshots:
         """
         rows = [k for k in self.in_flight if k not in self.lists]
         path = self.number_in(rows, "amount", "balance", "contents")
+        if self.log.label and not self.transfers:
+            return path, bool(path) and not is_named(str(path), "amount", "balance")
 
         matching_sums = 0
         matching_counts = 0
@@ -339,7 +368,13 @@ class _Snapshots:
                 lines += ["", *self._later_table(name, condition)]
 
         run = exchange.run_lines(always=bool(self.broadcasts or self.meanings("broadcast")))
-        run.append(f"claims = {inline(['snapshot.chandy-lamport', *exchange.claims, DEFAULTS])}")
+        check = "snapshot.chandy-lamport" if self.marker else "snapshot.consistent"
+        claims = [check, *exchange.claims]
+        if log.label and not (self.marker and self.transfers):
+            claims = list(dict.fromkeys([*claims, "snapshot.consistent"]))
+            run.append(PRINTED)
+        run += [BESIDE] if log.is_table and exchange.claims else []
+        run.append(f"claims = {inline([*claims, DEFAULTS])}")
         if log.meant("summary").any() and not exchange.claims:
             log.ignore[MEANING] = ["summary"]
         return Tables(
@@ -352,7 +387,9 @@ class _Snapshots:
         """Writes the table for the first event of each line."""
         log = self.log
         exchange = self.exchange
-        names = [{"constant": "snapshot.marker", "when": self.of_markers(SEND, RECEIVE)}]
+        names: list[Source] = []
+        if self.marker:
+            names.append({"constant": "snapshot.marker", "when": self.of_markers(SEND, RECEIVE)})
         for name, meanings in (events | {"init": self.meanings("init")}).items():
             if meanings:
                 names.append({"constant": f"snapshot.{name}", "when": {MEANING: meanings}})
@@ -361,7 +398,7 @@ class _Snapshots:
         lines += assignment("name", names)
         lines += self._messages()
         lines += self._fields(events)
-        lines += exchange.clock_lines(IDLE)
+        lines += exchange.clock_lines(IDLE, is_beside=log.is_table)
         lines += self._questions()
         time = log.take(log.time_column("time", log.present(MEANING)))
         return lines + log.time("time_ns", time)
@@ -407,6 +444,8 @@ class _Snapshots:
         """
         log = self.log
         exchange = self.exchange
+        if not self.marker and (exchange.ids or len(exchange.peers) < 2):
+            return exchange.message_lines()
         peers = exchange.peer_sources()
         if self.broadcasts:
             path = exchange.peers.get(SEND, "")
@@ -424,7 +463,8 @@ class _Snapshots:
             )
 
         ids = map(self.name_source, self.naming(self.transfers)[:1])
-        sources = [{"constant": "marker", "when": self.marker}, *ids, {"constant": "message"}]
+        markers = [{"constant": "marker", "when": self.marker}] if self.marker else []
+        sources = [*markers, *ids, {"constant": "message"}]
         note = (
             "# Identical messages on one channel are matched in the order in which they were sent."
         )
@@ -476,8 +516,11 @@ class _Snapshots:
             fields["peer"] = [{"constant": EVERYONE}]
             fields["message"] = [{"constant": "marker", "per": "channel"}]
 
-        transfers = {"when": {self.kind: exchange.words(SEND, RECEIVE)}, "unless": self.marker}
-        if is_first and counts:
+        transfers = {"when": {self.kind: exchange.words(SEND, RECEIVE)}}
+        transfers |= {"unless": self.marker} if self.marker else {}
+        if is_first and log.label and not self.transfers:
+            fields |= self._totals(balance, transfers) if balance else {}
+        elif is_first and counts:
             fields["snapshot.value"].append({"constant": 1, **transfers})
         elif is_first and self.amount:
             fields["snapshot.value"].append(self.number(self.amount, **transfers))
@@ -493,7 +536,7 @@ class _Snapshots:
         unless: Condition = {}
         for column in (*self.marker, MEANING):
             in_transfers = {log.cells(column)[k] or "" for k in self.transfers}
-            if in_transfers.isdisjoint(log.cells(column)[k] for k in rows):
+            if in_transfers and in_transfers.isdisjoint(log.cells(column)[k] for k in rows):
                 unless[column] = sorted(in_transfers)
 
         for path in log.paths:
@@ -504,7 +547,8 @@ class _Snapshots:
         if unless:
             source["unless"] = unless
         markers_by_channel = Counter(self.channel[k] for k in self.arrivals)
-        if min(markers_by_channel.values()) > 1:
+        states_by_process = Counter(self.exchange.who[k] for k in self.records)
+        if min((markers_by_channel or states_by_process).values()) > 1:
             source["per"] = "channel"
         return source
 
@@ -548,11 +592,11 @@ class _Snapshots:
     def _questions(self) -> list[str]:
         """Asks about what would be a bug in every process, and so is more likely a misreading."""
         questions = {}
-        if self._may_be_reports():
+        if self.marker and self._may_be_reports():
             questions["name"] = (
                 "Is each of these lines the moment at which a state is recorded, or a later report?"
             )
-        if self._lists_unknown_messages():
+        if (self.transfers or not self.log.label) and self._lists_unknown_messages():
             questions["snapshot.item"] = (
                 "The channel states use different names for messages. "
                 "Which column holds those names?"

@@ -29,6 +29,7 @@ from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching
 from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import index_from_line_order
+from tracekit.trace.run import PRINTED
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import OUTCOME_WORD, RECORD_KEY, Trace
 from tracekit.vocabulary import domain_fields
@@ -74,6 +75,10 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     trace = assemble(
         columns, at=at, path=at, processes=processes, run=run, inferred=tuple(inferred)
     )
+    if mapping.run.other.get(PRINTED) and not mapping.lines:  # Lines wait for the whole run.
+        from tracekit.inputs.read.descriptions.linking import raft_zeros
+
+        trace = raft_zeros.drop_placeholders(raft_zeros.declare_first_index(trace))
     # The values may all be `null`.
     has_values = "value" in events.columns and events.columns["value"].present.any()
     return spell_out_nil(trace) if reader.states_nil or has_values else trace

@@ -1,0 +1,141 @@
+"""Sets apart the rows and columns that surround a table's calls or locks.
+
+Those are messages, logical clocks, and the merges and states of replicas::
+
+    node  event  key  value  msg_id  lamport
+    n1    write  x    1              1          a call
+    n1    send   x    1      m1      2          its surroundings
+    n2    recv   x    1      m1      3
+    n2    state  x    1              4
+
+The calls are drafted as if the rest were not there, so adding it cannot change how they are read.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cached_property
+
+from tracekit.base.arrays import Bool
+from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_logical_clock, is_named, meaning
+from tracekit.inputs.read.drafts.log_columns import LogColumns, Tables, assignment
+from tracekit.inputs.read.drafts.subjects.exchange import BESIDE, Exchange
+from tracekit.inputs.read.drafts.subjects.labels import act_of, step_of
+from tracekit.inputs.read.drafts.subjects.parties import INTERNAL, RECEIVE, SEND, Kinds
+
+MERGE = "merge"
+STATE = "state"
+
+
+class Surroundings:
+    """What a table has besides its calls.
+
+    Attributes
+    ----------
+    label: the column that tells those rows from the calls, if there are any.
+    meanings: by label, a send, a receive, a merge or a state.
+    """
+
+    def __init__(self, log: LogColumns) -> None:
+        self.log = replace(log, used=set(), ignore={}, needed=set())
+        by_column = {path: self._interpret(path) for path in log.label_columns()}
+        self.label = max(by_column, key=lambda path: len(by_column[path]), default="")
+        self.meanings = by_column.get(self.label, {})
+        self.rows = self._rows(SEND, RECEIVE, MERGE, STATE)
+
+    def _interpret(self, path: str) -> dict[str, str]:
+        log = self.log
+        meanings = {}
+        for label in log.words(path):
+            step = None if meaning(label, CALLS) == "read" else step_of(label, "store")
+            if known := act_of(label) or step:
+                meanings[label] = known
+
+        # A merge repeats a write. A row with a new value, as `remote_write` may have, is a call.
+        column = log.table.column(path)
+        value = log.named("argument") or ""
+        written = log.labels(value, ~column.among(meanings))
+        return {
+            label: known
+            for label, known in meanings.items()
+            if known != MERGE or log.labels(value, column.among([label])) <= written
+        }
+
+    def _labels(self, *wanted: str) -> list[str]:
+        return [label for label, known in self.meanings.items() if known in wanted]
+
+    def _rows(self, *wanted: str) -> Bool:
+        return self.log.table.column(self.label).among(self._labels(*wanted))
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether the table has no such rows, and no column that is named like a clock."""
+        has_clock = any(is_named(path, "lamport", "vclock") for path in self.log.paths)
+        return not (self.meanings or has_clock)
+
+    @cached_property
+    def exchange(self) -> Exchange:
+        """The messages and clocks of all rows."""
+        acts = {label: self.meanings[label] for label in self._labels(SEND, RECEIVE)}
+        log = replace(self.log, used={path for path in self.log.paths if is_named(path, "key")})
+        exchange = Exchange(log, ~log.present(None), Kinds(self.label if acts else None, acts))
+        exchange.clocks.keep_event_clocks()
+        return exchange
+
+    def calls(self) -> LogColumns:
+        """Returns the other rows, without the columns of clocks."""
+        log = self.log.select(~self.rows)
+        clocks = {path for own in self.exchange.clocks.own.values() for path in own.values()}
+        paths = [path for path in log.paths if path not in clocks and not is_logical_clock(path)]
+        return replace(log, paths=paths)
+
+    def clock_lines(self) -> list[str]:
+        """Writes the lines for the clocks, which suit the table of the calls too."""
+        return self.exchange.clock_lines(is_beside=True)
+
+    def run_lines(self) -> list[str]:
+        """Writes the lines of [run]."""
+        order = [line for line in self.exchange.run_lines() if line.startswith("processes")]
+        return [*order, BESIDE] if self.exchange.clocks.own else []
+
+    def tables(self, *, has_intervals: bool) -> Tables:
+        """Writes the table for these rows.
+
+        has_intervals: whether a call has a start, so that only times can place a message in it.
+        """
+        log = self.log
+        exchange = self.exchange
+        time = log.time_column("time", self.rows) if self.rows.any() else None
+        lines = ["[event]", *exchange.process_lines()]
+        if has_intervals and not time:
+            lines.append(f'kind = {{ constant = "{INTERNAL}" }}')
+        else:
+            lines += exchange.kind_lines() + exchange.message_lines()
+        lines += log.time("time_ns", time)
+        lines += self._state_lines() or log.line("name", self.label)
+        if merges := self._labels(MERGE):
+            lines += log.line("key", log.named("key"), when={self.label: merges})
+        return Tables("one line per message or other event", [*lines, *self.clock_lines()])
+
+    @property
+    def has_states(self) -> bool:
+        """Whether some rows say what a replica holds."""
+        return bool(self._state_lines())
+
+    def _state_lines(self) -> list[str]:
+        """Writes the lines for the value of one key, or for a replica's whole state."""
+        log = self.log
+        rows = self._rows(STATE)
+        when = {self.label: self._labels(STATE)}
+        key = log.covering(rows, "key")
+        if key:
+            value = log.covering(rows, "value", "answer", share=0.01)
+        else:
+            objects = dict.fromkeys(path.partition(".")[0] for path in log.paths)
+            named = (path for path in objects if has_word(path, "@whole_state"))
+            value = next((path for path in named if (log.present(path) == rows).all()), None)
+        if not value or not rows.any():
+            return []
+        names = [{"constant": "replica.state", "when": when}, {"column": self.label}]
+        lines = assignment("name", names) + log.line("replica.key", key, when=when)
+        return lines + log.line("replica.value", value, absent="nil", when=when)
