@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 UNWRAP = "unwrap = true    # first remove what Docker, syslog or a similar tool added to each line"
 MAX_UNUSED = 10
+TABLE_SUFFIXES = frozenset({".csv", ".tsv", ".json", ".jsonl", ".ndjson", ".parquet"})
 
 
 def logs_in(file: Path) -> list[Path]:
@@ -48,6 +49,16 @@ def logs_in(file: Path) -> list[Path]:
 
         return unknown_sources(Unwrapped(file))
     return [file] if _needs_draft(file) else []
+
+
+def is_table(file: Path) -> bool:
+    """Whether a file is named like a table, and begins with rows of cells and not of sentences."""
+    if TABLE_SUFFIXES.isdisjoint(map(str.lower, file.suffixes)):
+        return False
+    from tracekit.inputs.recognize.overview import survey_tables
+
+    overview = survey_tables([file], max_bytes=1 << 20)
+    return overview is not None and overview.counts.total() > 1
 
 
 def unknown_sources(unwrapped: Unwrapped) -> list[Path]:
@@ -122,12 +133,17 @@ def find_repeating(files: Sequence[Path]) -> list[Path]:
 
 
 def describe_unused(drafts: Collection[Draft]) -> list[str]:
-    """Names the columns of a table that its drafts do not read, if there are any."""
-    names = sorted({clean(shorten(name, 40)) for draft in drafts for name in draft.unused})
-    if len(names) > MAX_UNUSED + 1:
-        names[MAX_UNUSED:] = [f"{len(names) - MAX_UNUSED:,} more"]
-    label = "unused column" if len(names) == 1 else "unused columns"
-    return [f"{label}: {listed(names)}"] if names else []
+    """Names the columns of a table, and the arrays beside it, that its drafts do not read."""
+    columns = {name for draft in drafts for name in draft.unused}
+    arrays = {name for draft in drafts for name in draft.other_arrays}
+    notes = []
+    for noun, unused in (("column", columns), ("array", arrays)):
+        names = [clean(shorten(name, 40)) for name in sorted(unused)]
+        if len(names) > MAX_UNUSED + 1:
+            names[MAX_UNUSED:] = [f"{len(names) - MAX_UNUSED:,} more"]
+        if names:
+            notes.append(f"unused {noun}{'s' if len(names) > 1 else ''}: {listed(names)}")
+    return notes
 
 
 def how_to_save(arguments: Sequence[str]) -> str:

@@ -167,13 +167,13 @@ class Overview:
             yield f"To follow each id instead: {shell.quoted('--per', per.replace(' ', '_'))}"
 
 
-def open_tables(paths: Sequence[Path]) -> list[TableFile]:
+def open_tables(paths: Sequence[Path], max_bytes: int = MAX_BYTES) -> list[TableFile]:
     """Reads the tables among the first of some files, or the start of each if they are large."""
     tables = []
     some = paths[:MAX_FILES]
     for file in some:
         with suppress(TracekitError, OSError):
-            table = open_table(file, max_bytes=MAX_BYTES // len(some))
+            table = open_table(file, max_bytes=max_bytes // len(some))
             head = head_of(file)
             # The keys of such JSON are those of the wrapper.
             if table and not (table.records.is_json and (is_wrapped(head) or is_otlp(head))):
@@ -181,9 +181,9 @@ def open_tables(paths: Sequence[Path]) -> list[TableFile]:
     return tables
 
 
-def survey_tables(paths: Sequence[Path]) -> Overview | None:
+def survey_tables(paths: Sequence[Path], max_bytes: int = MAX_BYTES) -> Overview | None:
     """Returns the overview of some files, unless most are not tables of cells."""
-    tables = open_tables(paths)
+    tables = open_tables(paths, max_bytes)
     if 2 * len(tables) <= len(paths[:MAX_FILES]):
         return None
     overview = Overview(tables, is_whole=len(paths) <= MAX_FILES)

@@ -26,6 +26,7 @@ from tracekit.inputs.recognize.drafting import (
     describe_unused,
     draft_of,
     how_to_save,
+    is_table,
     kinds_of,
     logs_in,
 )
@@ -59,7 +60,8 @@ class Logs:
     ----------
     choices: what ``--from`` and ``--line`` say.
     join: what ``--join`` or ``--separate`` says.
-    named: the files that the user has named. Only these are drafted without ``--from infer``.
+    named: the files that the user has named. Only these and tables are drafted without
+        ``--from infer``.
     about: what the settings say that the logs are about; see `Settings.subjects`.
     in_parallel: whether `read` has no effect but its result, so that other processes may call it.
     join_logs: joins the logs of a run. Without it, a draft is not translated into lines.
@@ -151,8 +153,13 @@ class Logs:
             remaining = {paths: file for paths, file in files.items() if paths not in alike}
             return outcomes | self._read_as_drafted(remaining, known, is_asked)
 
+        unknown = {paths: file for paths, file in files.items() if needs_draft(outcomes[paths])}
+        # Beside a recording of another sort, a table in a folder is more likely its statistics.
+        suffixes = {file.suffix for log, file in known.items() if not needs_draft([log])}
         unknown = {
-            p: file for p, file in files.items() if p[0] in self.named and needs_draft(outcomes[p])
+            paths: file
+            for paths, file in unknown.items()
+            if paths[0] in self.named or (suffixes <= {file.suffix} and is_table(file))
         }
         drafted = self._read_as_drafted(unknown, known, is_asked)
         return outcomes | {

@@ -26,13 +26,15 @@ from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.recognize.binaries import is_data_file
 from tracekit.inputs.recognize.choice import Choice, find_function, has_lines
 from tracekit.inputs.recognize.detection import late_start
+from tracekit.inputs.recognize.drafting import is_table
+from tracekit.inputs.recognize.near_traces import readers_of
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs, Origins
 from tracekit.inputs.whole.one_file import Reader, read_file
 from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.trace.files.output import same_file
 from tracekit.trace.origins.runner_tests import marked_test
-from tracekit.trace.provenance.accounts import NOT_DECODED
+from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED
 from tracekit.trace.provenance.fingerprints import take_fingerprint
 from tracekit.trace.run import EXCERPT, UNLINKED
 from tracekit.trace.trace import Trace
@@ -165,7 +167,12 @@ def _skip_strays(
     A recording that only starts late in its file is not skipped. Its error in `failed` says so.
     """
     skipped = {}
+    drafted = (path for log, own in logs.items() if DRAFTED in readers_of(log) for path in own)
+    suffixes = {Path(path).suffix for path in drafted if path not in files.named}
     for path, error in failed.items():
+        is_sibling = error.kind is ErrorKind.UNKNOWN_FORMAT and Path(path).suffix in suffixes
+        if is_sibling and is_table(files.paths[path]):  # It may be one more run, or a part of one.
+            continue
         if not _may_skip(path, error, files, join, beside_others=bool(logs)):
             continue
         if error.kind is ErrorKind.UNKNOWN_FORMAT and (late := late_start(files.paths[path])):
@@ -497,4 +504,5 @@ def _suggest_lines(errors: Mapping[str, TracekitError], files: Files) -> None:
         from tracekit.inputs.recognize.suggestions import suggest_lines
 
         own = {path: as_file(file) for path, file in files.paths.items() if path in unknown}
-        suggest_lines(unknown, own, undrafted=unknown.keys() - files.named)
+        undrafted = {path for path in own.keys() - files.named if not is_table(own[path])}
+        suggest_lines(unknown, own, undrafted)

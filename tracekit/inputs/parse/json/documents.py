@@ -50,12 +50,9 @@ def split_documents(
         raise TracekitError("TK117", str(error), at=at, help=hint) from None
 
     if len(ranges) == 1 and not names:
-        ranges = (
-            list(
-                _rows_inside(text, *ranges[0], _keys_of_only_array(_parse(text[slice(*ranges[0])])))
-            )
-            or ranges
-        )
+        arrays = arrays_in(_parse(text[slice(*ranges[0])]))
+        keys = {key for row in max(arrays.values(), key=len, default=()) for key in row}
+        ranges = list(_rows_inside(text, *ranges[0], keys)) or ranges
 
     pieces = [text[start:end] for start, end in ranges]
     if not pieces or pieces == [line.strip() for line in written if line.strip()]:
@@ -160,20 +157,26 @@ def _rows_inside(
                 yield piece
 
 
-def _keys_of_only_array(whole: Any) -> set[str]:
-    """Returns the keys of the rows in an object's only array of objects, even if it is nested."""
-    keys: set[str] = set()
-    while isinstance(whole, dict):
-        lists = [
-            v
-            for v in whole.values()
-            if isinstance(v, list) and v and all(isinstance(row, dict) for row in v)
-        ]
-        if len(lists) != 1:
-            break
-        keys = {key for row in lists[0] for key in row}
-        whole = lists[0][0] if len(lists[0]) == 1 else None
-    return keys
+def arrays_in(whole: Any) -> dict[str, list[dict[str, Any]]]:
+    """Returns an object's arrays of objects by their paths, even if they are nested.
+
+    An array with a single object stands for the arrays in that, if it has any.
+    """
+    arrays = {}
+    waiting = [("", whole)] if isinstance(whole, dict) else []
+    for before, inner in waiting:
+        for name, value in inner.items():
+            if isinstance(value, dict):
+                waiting.append((f"{before}{name}.", value))
+            elif _is_array(value) and len(value) == 1 and any(map(_is_array, value[0].values())):
+                waiting.append((f"{before}{name}.", value[0]))
+            elif _is_array(value):
+                arrays[f"{before}{name}"] = value
+    return arrays
+
+
+def _is_array(value: Any) -> bool:
+    return isinstance(value, list) and bool(value) and all(isinstance(row, dict) for row in value)
 
 
 def at_first_lines(data: bytes, names: Collection[str], at: str) -> bytes:

@@ -48,6 +48,7 @@ from tracekit.inputs.read.drafts.log_columns import (
     as_key,
     inline,
 )
+from tracekit.inputs.read.drafts.noise import is_noise
 from tracekit.inputs.read.drafts.other_readings import other_readings
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
@@ -555,6 +556,7 @@ class _Trial:
             )
             # It may be another name for the process.
             explained |= _is_determined(cells, rows, who) and _is_determined(who, rows, cells)
+            explained = explained or (self.log.is_table and is_noise(path, cells, target, self.of))
             if not explained and (target == "lock.name" or all(cells[k] for k in rows)):
                 question = (
                     f"Does `{path}` change what a line means? If so, map it, or select lines with "

@@ -25,12 +25,14 @@ from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import first_line, is_binary, read_start
 from tracekit.inputs.parse.columns import collector_paused
+from tracekit.inputs.parse.json.documents import arrays_in
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.runner_headers import announces_test, strip_headers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Rejects
+from tracekit.inputs.read.drafts.arrays import Arrays
 from tracekit.inputs.read.drafts.guesses import has_word, is_named
 from tracekit.inputs.read.drafts.guesses import listed as word_list
 from tracekit.inputs.read.drafts.layout import JSON, columns_of, keys_of, patterns_of
@@ -79,7 +81,7 @@ class Draft:
         asked.
     topic: the log's main subject, such as ``locks``.
     meant: for each log, how many of its rows are about that subject.
-    unused: the columns of a table that the mapping does not read.
+    unused, other_arrays: the columns of a table, and the arrays beside it, that it does not read.
     """
 
     _: KW_ONLY
@@ -91,6 +93,7 @@ class Draft:
     topic: str = ""
     meant: tuple[int, ...] = ()
     unused: tuple[str, ...] = ()
+    other_arrays: tuple[str, ...] = ()
 
     @property
     def mapping(self) -> MappingFile:
@@ -180,7 +183,13 @@ def draft(
             body = body.replace(DRAFTED, f"{DRAFTED}\n{TESTS}", 1)
         try:
             annotated = _annotate(logs, _read(logs, body), body, tables.kind)
-            return replace(annotated, topic=tables.topic, meant=tables.meant, unused=tables.unused)
+            return replace(
+                annotated,
+                topic=tables.topic,
+                meant=tables.meant,
+                unused=tables.unused,
+                other_arrays=tuple(writer.arrays.others),
+            )
         except TracekitError as error:
             if error.code == "TK205":  # That is no fault of the draft. Reading reports it.
                 text = f"# The vector clocks are too large to try this draft.\n\n{body}"
@@ -380,8 +389,10 @@ def _choose_layout(files: Sequence[Path], logs: Sequence[bytes], about: Collecti
     lines = [line for beginning in beginnings for line in beginning if line.strip()]
     if not lines or is_binary(logs[0]):
         raise _no_draft(files[0], first_line(logs[0]))
+    is_object = lines[0].lstrip().startswith("{") and (len(lines) == 1 or _json(lines[0]) is None)
+    arrays = Arrays(arrays_in(_json("\n".join(lines))) if is_object else {})
     drafts = (
-        _with_layout(files, logs, written, paths, about)
+        _with_layout(files, logs, [*arrays.selection(), *written], paths, about, arrays)
         for written, paths in _layouts(files[0], lines)
     )
     best = best_of((writer.parts.main.tables, writer) for writer in drafts if writer)
@@ -396,6 +407,7 @@ def _with_layout(
     written: list[str],
     paths: list[str],
     about: Collection[str],
+    arrays: Arrays,
 ) -> Writer | None:
     """Finds the main subject, assuming that the logs have this layout."""
     layout = _parse_layout(written)
@@ -423,7 +435,7 @@ def _with_layout(
         text=data[: 1 << 20].decode("utf-8", "replace"),
         is_table=layout.kind != "text" and not layout.columns,
     )
-    return Writer(log, top, written, about, partial(_unmatched, data, table, layout))
+    return Writer(log, top, written, about, partial(_unmatched, data, table, layout), arrays)
 
 
 def _unmatched(data: bytes, table: LogTable, layout: Layout) -> list[str]:

@@ -313,9 +313,14 @@ class LogColumns:
             if path in self.units and self.present(path)[rows].mean() > 0.6
         ]
         dates = [path for path in common if role == "time" and self.units[path] not in UNIT_WORDS]
+        if role == "time" and self.is_table:
+            dates += [path for path in common if "epoch" in words(path) and self._is_recent(path)]
         if role == "duration":
             common = [path for path in common if self.units[path] in UNIT_WORDS]
         return self.named(role, common) or next(iter(dates), None)
+
+    def _is_recent(self, path: str) -> bool:
+        return all(map(is_since_1970, plain_numbers(self.examples(path))))
 
     def time(self, target: str, path: str | None) -> list[str]:
         """Writes the line for a time or a duration."""

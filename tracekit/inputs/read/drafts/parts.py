@@ -94,6 +94,9 @@ class Part:
                 has_content = np.zeros_like(self.drafted)
         is_vague = np.zeros_like(self.drafted)
         is_vague[self.drafted] = self.log.present(UNFITTED if self.log.templates else None)
+        for target in self.columns.keys() & {"commit.vote", "commit.decision"}:
+            if self.log.label:  # A row such as `decide` may have its meaning in another column.
+                is_vague &= ~self.columns[target].present
         rows: Bool = has_content & self.drafted & ~is_vague & ~self.ignored
         return rows
 

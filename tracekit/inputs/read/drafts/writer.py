@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
+from itertools import accumulate
 
 import numpy as np
 
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.read.drafts import echoes
+from tracekit.inputs.read.drafts.arrays import Arrays
 from tracekit.inputs.read.drafts.doubts import with_questions
 from tracekit.inputs.read.drafts.log_columns import SHOWN, Doubt, LogColumns, Tables, inline
 from tracekit.inputs.read.drafts.omissions import Omissions
@@ -38,6 +40,7 @@ class Writer:
     top, layout: the mapping's first lines, and those that say how the log is written.
     about: the families of the checks that the user has asked for.
     unmatched: returns the lines that are not rows.
+    arrays: those of the log, if it is one JSON object.
     """
 
     def __init__(
@@ -47,7 +50,9 @@ class Writer:
         layout: list[str],
         about: Collection[str],
         unmatched: Callable[[], list[str]],
+        arrays: Arrays,
     ) -> None:
+        self.arrays = arrays
         self.top = top
         self.layout = layout
         self.unmatched = unmatched
@@ -83,7 +88,7 @@ class Writer:
             lines=lines,
             topic=main.subject.topic,
             meant=tuple(meant.tolist()),
-            unused=tuple(unused),
+            unused=tuple(_as_objects(unused, self.parts.log.paths)),
         )
 
     def _with_other_subjects(self, lines: list[str]) -> tuple[list[str], list[Part]]:
@@ -98,6 +103,7 @@ class Writer:
                 evidence = f"the draft leaves out lines about {other.subject.topic}"
                 field = next(field for field in (*FIELDS, "kind") if field in other.columns)
                 doubts.append(Doubt("unread", field, [{"if": "that matters", "because": evidence}]))
+        doubts += self.arrays.doubts(self.parts.main.paths("process"))
         omissions = Omissions(self.parts.log, parts, self.unmatched())
         lines = with_questions(lines, [*omissions.doubts(), *doubts])
         rivals = self.parts.rivals() if len(parts) == 1 else ()
@@ -121,6 +127,18 @@ class Writer:
                 "another call"
             )
         ]
+
+
+def _as_objects(unused: Sequence[str], paths: Sequence[str]) -> list[str]:
+    """Names an object in place of its members, if none of them is used."""
+    used = [path for path in paths if path not in unused]
+
+    def outermost(path: str) -> str:
+        objects = accumulate(path.split("."), "{}.{}".format)
+        unread = (one for one in objects if not any(own.startswith(f"{one}.") for own in used))
+        return next(unread, path)
+
+    return list(dict.fromkeys(map(outermost, unused)))
 
 
 def _list_unused(log: LogColumns, tables: Sequence[str]) -> list[str]:

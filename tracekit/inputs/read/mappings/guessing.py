@@ -82,7 +82,7 @@ class Guesses:
         """Records each line of a draft, and each line for which the mapping has another reading."""
         mapping = self.mapping
         written: dict[str, str] = {}
-        for source in mapping.sources:
+        for source in (*mapping.operation, *mapping.sources):  # Calls matter most.
             written.setdefault(source.target, _describe(source))
 
         # `doubt_choices` tests these two against the whole run.

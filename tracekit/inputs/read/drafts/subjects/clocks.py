@@ -174,6 +174,9 @@ class Clocks:
         The less a column's name says, the more of its steps must be those of a clock.
         """
         named = [path for path in paths if self._is_named(path, target)]
+        plain = [path for path in named if not has_word(path, "@carried")]
+        if self.log.is_table and any(None not in self.stamps[path] for path in plain):
+            named = plain  # A faulty clock may look less like one than the stamps that it receives.
         timed = [path for path in paths if is_named(path, "time") and path not in named]
         if not self.parties.kind:
             return self._best(

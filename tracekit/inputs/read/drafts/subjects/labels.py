@@ -17,9 +17,7 @@ UNDER_WAY = "under way"
 
 
 def step_of(label: str, subject: str) -> str | None:
-    """Returns the step of a subject that a label names. ``commit_failed`` names none."""
-    if has_word(label, "@hedges"):
-        return None
+    """Returns the step of a subject that a label has a word for."""
     steps = WORDS["labels"][subject]
     return next((step for step, spec in steps.items() if has_word(label, spec)), None)
 
@@ -39,7 +37,7 @@ def raft(s: Sentence) -> Reading | None:
     if any(token.variable for token in s.tokens) or (stated and stated.meaning != "apply"):
         return stated
     step = step_of(s.text, "raft")
-    is_proposal = step == "propose" and has_word(s.text, "request")  # client_request
+    is_proposal = step == "propose" and not has_word(s.text, "@hedges reply response")
     if step and (is_proposal or not (is_request(s.text) or act_of(s.text))):
         return Reading(step, 0)
     return _message(s) or stated
@@ -56,6 +54,14 @@ def commit(s: Sentence) -> Reading | None:
     reading = protocols.commit(s) or _message(s)
     if not reading and has_word(s.text, "@under_way") and not has_word(s.text, "@hedges"):
         return Reading(UNDER_WAY, 0)
+    return reading
+
+
+def lock(s: Sentence) -> Reading | None:
+    """Reads requests for a lock as well as its grants and releases."""
+    reading = protocols.lock(s)
+    if not reading and has_word(s.text, "@asks") and not act_of(s.text) and s.about("@lock"):
+        return Reading("lock.request", 0)
     return reading
 
 

@@ -369,7 +369,14 @@ SUBJECTS = (
         coexists=True,
         read_label=labels.commit,
     ),
-    Subject("locks", "lock", readers.lock, partial(_events, protocols.lock), coexists=True),
+    Subject(
+        "locks",
+        "lock",
+        readers.lock,
+        partial(_events, protocols.lock),
+        coexists=True,
+        read_label=labels.lock,
+    ),
     Subject("leaders", "lock timing", readers.leadership, partial(_events, protocols.leadership)),
     Subject("locks", "lock", None, _intervals),
     Subject(

@@ -203,13 +203,23 @@ class _Snapshots:
             path
             for role in ("message", "amount")
             for path in self.log.paths
-            if is_named(path, role)
+            if is_named(path, role) and not self._names_something_else(path)
         ]
         return [
             path
             for path in (self.id_in(rows), *paths)
             if path and rows and all(self.plain(path, rows))
         ]
+
+    def _names_something_else(self, path: str) -> bool:
+        """Whether a column such as `node_id` or `event_id` has only the name of a message's id."""
+        exchange = self.exchange
+        if path in (*exchange.actor.values(), *exchange.peers.values()):
+            return True
+        has_all_rows = self.log.is_table and len(self.log.examples(path, SAMPLE)) == len(
+            self.log.table
+        )
+        return has_all_rows or is_named(path, "snapshot.id")
 
     def name_source(self, path: str) -> Source:
         if self.number_in(self.transfers, "amount") == path:
