@@ -16,6 +16,7 @@ from tracekit.execution import Options
 from tracekit.inputs.recognize.choice import ByLines, Choice
 from tracekit.order.precedence.real_time import declare_order
 from tracekit.trace.damage.repetitions import declare_repeats
+from tracekit.trace.origins.subjects import EXPECTS_STORE
 from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.run import PROGRESS, Run
 from tracekit.trace.trace import Trace
@@ -82,7 +83,7 @@ class Settings:
         if patterns := set(self.check) - {PROGRESS}:
             return {pattern.partition(".")[0] for pattern in patterns}
         if not self.model:
-            return set()
+            return {EXPECTS_STORE} if self.expect else set()
         name = self.model.partition(":")[0] if isinstance(self.model, str) else ""
         return {"queue"} if name in QUEUE_MODELS else {"calls", "isolation"}
 

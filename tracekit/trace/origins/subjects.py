@@ -16,6 +16,8 @@ CALLS = "f"
 CORE_SUBJECTS = (CALLS, "txn", "lamport", "vclock", "message", "peer")
 """The fields outside of any domain that bring checks of their own."""
 LINEARIZABLE = "consistency.linearizable"
+EXPECTS_STORE = "store"
+"""Among the subjects that the user has asked about, this stands for ``--expect``."""
 _OF_TERMS = ("raft.election-safety", "raft.term-monotonic")
 NEEDLESS_FOR = {
     "raft.entry_terms": (*_OF_TERMS, "raft.one-vote-per-term", "raft.commit-index-monotonic"),

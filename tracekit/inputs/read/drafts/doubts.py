@@ -48,8 +48,8 @@ from tracekit.inputs.read.drafts.log_columns import (
     as_key,
     inline,
 )
-from tracekit.inputs.read.drafts.noise import is_noise
 from tracekit.inputs.read.drafts.other_readings import other_readings
+from tracekit.inputs.read.drafts.subjects.noise import is_noise
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.events.statements import BOUNDS

@@ -32,11 +32,11 @@ from tracekit.inputs.parse.runner_headers import announces_test, strip_headers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.drafts.arrays import Arrays
 from tracekit.inputs.read.drafts.guesses import has_word, is_named
 from tracekit.inputs.read.drafts.guesses import listed as word_list
 from tracekit.inputs.read.drafts.layout import JSON, columns_of, keys_of, patterns_of
 from tracekit.inputs.read.drafts.log_columns import LogColumns, best_of, inline
+from tracekit.inputs.read.drafts.omissions.arrays import Arrays
 from tracekit.inputs.read.drafts.writer import Writer
 from tracekit.inputs.read.format import have_phrases
 from tracekit.inputs.read.language.mapping import UNSAVED, Layout, MappingFile

@@ -25,6 +25,7 @@ from tracekit.inputs.read.drafts.subjects.meanings import (
     SUBJECTS,
     Subject,
     Subjects,
+    mentions,
     subjects_about,
 )
 from tracekit.inputs.read.drafts.subjects.surroundings import Surroundings
@@ -35,6 +36,7 @@ from tracekit.inputs.read.mappings.account import with_content
 from tracekit.inputs.read.mappings.reader import mapped_columns
 from tracekit.inputs.read.mappings.rows.table import add_templates
 from tracekit.trace.columns import matching
+from tracekit.trace.origins.subjects import EXPECTS_STORE
 from tracekit.trace.run import DEFAULTS
 
 HEADER = re.compile(r"\[+(?P<name>[^\]]+)\]+")
@@ -163,12 +165,18 @@ class Parts:
         self.layout = layout
         self.about = about
         self.wanted = subjects_about(about)
+        has_locks = True
+        if log.is_table and EXPECTS_STORE in about:
+            # Other subjects keep their checks, but a lock must be called one.
+            has_locks = mentions(log, "lock lease mutex")
+            wanted = [one for one in self.wanted if has_locks or one.topic != "locks"]
+            self.wanted = sorted(wanted, key=lambda one: not one.is_calls)
         subject, tables, view = Subjects(log).best(self.wanted)
         self.main = Part(subject, tables, layout, view, ~log.present(None))
         self.beside: Part | None = None
         if log.is_table and subject.topic in (CALLS, MESSAGES, "locks"):
-            self._set_apart(Surroundings(log))
-        self.is_asked = bool(about) and self.main.subject in self.wanted
+            self._set_apart(Surroundings(log, has_locks=has_locks))
+        self.is_asked = bool(set(about) - {EXPECTS_STORE}) and self.main.subject in self.wanted
 
     def _set_apart(self, around: Surroundings) -> None:
         """Drafts a table's calls or locks without their surroundings, and then adds those."""

@@ -10,12 +10,12 @@ import numpy as np
 
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.read.drafts import echoes
-from tracekit.inputs.read.drafts.arrays import Arrays
 from tracekit.inputs.read.drafts.doubts import with_questions
 from tracekit.inputs.read.drafts.log_columns import SHOWN, Doubt, LogColumns, Tables, inline
-from tracekit.inputs.read.drafts.omissions import Omissions
+from tracekit.inputs.read.drafts.omissions.arrays import Arrays
+from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
+from tracekit.inputs.read.drafts.omissions.lines import Omissions
 from tracekit.inputs.read.drafts.parts import Part, Parts
-from tracekit.inputs.read.drafts.unread_evidence import unused_columns
 
 FIELDS = (
     "f",

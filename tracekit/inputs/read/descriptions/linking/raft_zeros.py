@@ -8,19 +8,17 @@ from dataclasses import replace
 from functools import partial
 
 import numpy as np
-import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
-from tracekit.trace.columns import Column, from_arrow
+from tracekit.trace.columns import from_arrow
 from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.trace import Trace
 from tracekit.trace.values.raft_entries import first_terms
 from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
 VOTE = "raft.vote"
-ENTRY_LISTS = {"raft.entry_terms", "raft.entry_digests", "raft.entry_configurations"}
 
 
 def declare_first_index(trace: Trace) -> Trace:
@@ -39,23 +37,6 @@ def declare_first_index(trace: Trace) -> Trace:
     if not (index.array[rows[firsts]] == 0).any():
         return trace
     return replace(trace, run=replace(trace.run, other={**trace.run.other, COUNTS_FROM_ZERO: True}))
-
-
-def drop_placeholders(trace: Trace) -> Trace:
-    """Starts at index 1 the whole logs that are printed with a placeholder, as in ``[0, 1, 1]``."""
-    index = trace.get("raft.log_from")
-    if index is None or index.texts is not None or trace.run.other.get(COUNTS_FROM_ZERO):
-        return trace
-    has_placeholder = index.filled & (index.array == 0) & (first_terms(trace) == 0)
-    has_placeholder &= ~trace.named("raft.store", "raft.propose")
-    if not has_placeholder.any():
-        return trace
-
-    columns = {**trace.columns, "raft.log_from": Column(index.array + has_placeholder, index.mask)}
-    for name in columns.keys() & ENTRY_LISTS:
-        lists = columns[name].to_arrow()
-        columns[name] = from_arrow(pc.if_else(has_placeholder, pc.list_slice(lists, 1), lists))
-    return replace(trace, columns=columns)
 
 
 def _is_after_term_zero(trace: Trace) -> Bool:

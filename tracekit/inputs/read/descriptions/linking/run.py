@@ -25,13 +25,13 @@ from tracekit.inputs.read.descriptions.linking.names import (
 from tracekit.inputs.read.descriptions.linking.raft_zeros import (
     declare_first_index,
     doubt_votes_for_zero,
-    drop_placeholders,
 )
 from tracekit.inputs.read.descriptions.linking.ring import complete_ring
 from tracekit.inputs.read.descriptions.linking.single_process import doubt_single_process
 from tracekit.inputs.read.descriptions.linking.snapshots import RECORD, complete_snapshots
 from tracekit.inputs.read.descriptions.linking.vectors import with_processes, with_vectors
 from tracekit.inputs.read.mappings.events.channels import LISTED, MARKER, message_ids
+from tracekit.inputs.read.mappings.events.placeholders import drop_placeholders
 from tracekit.trace.columns import Column, from_arrow
 from tracekit.trace.join import as_log, first_seqs, has_line_order, without_line_order
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess, in_every_reading

@@ -24,7 +24,6 @@ from tracekit.inputs.read.drafts.guesses import (
 )
 from tracekit.inputs.read.drafts.log_columns import (
     ONLY_EVENTS,
-    PRINTED,
     LogColumns,
     Tables,
     as_key,
@@ -138,7 +137,7 @@ class Subjects:
 
     def readings(self, subject: Subject) -> Iterator[tuple[Tables, LogColumns]]:
         """Yields the tables of a subject for each column that says something about it."""
-        if subject.needs and not _mentions(self.log, subject.needs):
+        if subject.needs and not mentions(self.log, subject.needs):
             return
         for column, view in _views(self.log, self.messages, subject):
             if tables := subject.build(view):
@@ -147,7 +146,7 @@ class Subjects:
                 yield replace(tables, lines=lines + tables.lines), view
 
 
-def _mentions(log: LogColumns, spec: str) -> bool:
+def mentions(log: LogColumns, spec: str) -> bool:
     """Whether a row or a column's name has one of some words, even as a part of another."""
     pattern = f"(?i){any_of(spec).pattern}"
     return bool(re.search(pattern, " ".join(log.paths)) or matching(log.table.texts, pattern).any())
@@ -281,7 +280,7 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
     mapped += log.time("time_ns", log.take(log.time_column("time", fields.rows)))
     if not any(line.startswith("name =") for line in fields.lines):
         mapped += _name(log, kind, fields.names, raft="raft.term-monotonic" in claims) or idle
-    run += [PRINTED] if fields.names is not None else []
+    run += fields.run
     if claims:
         run.append(
             f"claims = {inline([*claims, DEFAULTS])}    # what these fields decide, "

@@ -56,6 +56,7 @@ class Fields:
     claims: the checks that these fields can decide. If empty, all of the protocol's checks.
     clients: whether the actors are clients and threads, as opposed to servers.
     names: by meaning, the names of the events, if they are to be judged like described lines.
+    run: lines for [run].
     """
 
     lines: list[str]
@@ -63,6 +64,7 @@ class Fields:
     claims: tuple[str, ...] = ()
     clients: bool = False
     names: Mapping[str, str] | None = None
+    run: Sequence[str] = ()
 
 
 def _meanings(log: LogColumns, *wanted: str) -> list[Source]:
@@ -231,7 +233,8 @@ def raft(log: LogColumns) -> Fields | None:
     names = (
         _event_names(log, logs.steps, has_applies=bool(applied)) if logs and logs.sources else None
     )
-    return Fields(lines, events, tuple(name for name in claims if claims[name]), names=names)
+    claimed = tuple(name for name in claims if claims[name])
+    return Fields(lines, events, claimed, names=names, run=logs.run_lines() if logs else ())
 
 
 def _event_names(log: LogColumns, steps: Sequence[str], *, has_applies: bool) -> dict[str, str]:

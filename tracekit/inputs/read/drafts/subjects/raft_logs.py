@@ -6,7 +6,7 @@ It may have a row for each step, or a column with the whole log::
     n1    append  1     1      x=1            n1    1     [1]     0
     n1    commit  1     1                     n1    2     [1, 2]  1
 
-What does not fit these forms is left out, and `unread_evidence` then keeps the run from passing.
+What does not fit these forms is left out, and `omissions.evidence` then keeps the run from passing.
 """
 
 from __future__ import annotations
@@ -19,9 +19,10 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.inputs.parse.numbers import parse_integer
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, words
-from tracekit.inputs.read.drafts.log_columns import LogColumns, Source
+from tracekit.inputs.read.drafts.log_columns import PRINTED, LogColumns, Source
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.tables.table import parse_embedded
+from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
 WRITES = ("propose", "entry")
 NO_NUMBER = -2
@@ -35,6 +36,7 @@ class RaftLogs:
     ----------
     sources: by target.
     steps: the meanings of the rows that were understood.
+    counts_from_zero: whether a real entry has the index 0.
     """
 
     def __init__(self, log: LogColumns, term: str) -> None:
@@ -42,6 +44,7 @@ class RaftLogs:
         self.term = term
         self.sources = defaultdict[str, list[Source]](list)
         self.steps: list[str] = []
+        self.counts_from_zero = False
         who = log.actor(~log.present(None), "process")[0]
         self.process = log.table.column(who).codes
         if not self._read_whole_logs():
@@ -74,6 +77,8 @@ class RaftLogs:
             when = {MEANING: [step], index: ["*"]}
             rows &= log.present(index)
             term = self._entry_term(step, rows)
+            is_real = self._numbers(term or self.term) != 0
+            self.counts_from_zero |= bool((rows & is_real & (self._numbers(index) == 0)).any())
             terms: Source = {"list": [term]} if term else {"constant": [-1]}
             self.sources["raft.entry_terms"].append(terms | {"when": when})
             if command := command_in(log, rows):
@@ -163,37 +168,44 @@ class RaftLogs:
 
     def _read_log(self, path: str, items: list[Any]) -> bool:
         log = self.log
-        first: Source = {"constant": self._first_index(items), "when": {path: "*"}}
         if all(type(item) is int for item in items):
             self.sources["raft.entry_terms"].append(log.source(path))
-            self.sources["raft.log_from"].append(first)
+            self._start_logs(path, items, [])
             return True
 
         if not all(isinstance(item, dict) for item in items):
             return False
-        keys = [key for key in items[0] if all(item.get(key) is not None for item in items)]
+        keys = [key for key in items[0] if all(key in item for item in items)]
         term, index, command = (
             next((key for key in keys if is_named(key, role)), None)
             for role in ("raft.term", "raft.index", "smr.command")
         )
-        if not term:
+        if not term or any(
+            type(item[key]) is not int for item in items for key in (term, index) if key
+        ):
             return False
-        if index:
-            first["constant"] = min(parse_integer(item[index]) or 0 for item in items)
-            self.sources["raft.log_from"].append({"column": f"{path}[0].{index}", "optional": True})
-        self.sources["raft.log_from"].append(first)
         self.sources["raft.entry_terms"].append(log.source(f"{path}[].{term}"))
-        if command:
+        if command and all(item[command] is not None for item in items):
             self.sources["raft.entry_digests"].append(log.source(f"{path}[].{command}"))
+        if index:
+            self.sources["raft.log_from"].append({"column": f"{path}[0].{index}", "optional": True})
+        indexes = [item[index] for item in items] if index else []
+        self._start_logs(path, [item[term] for item in items], indexes)
         return True
 
-    def _first_index(self, items: list[Any]) -> int:
-        """Returns 0 if the logs begin with a placeholder, or if a commit index of -1 means none."""
-        first = items[0]
-        terms = [first] if not isinstance(first, dict) else [first.get("term")]
+    def _start_logs(self, path: str, terms: list[int], indexes: list[int]) -> None:
+        """Logs start at 0 if they have a placeholder of term 0, or if a commit index is -1."""
         commit = self.log.named("raft.commit")
-        counts_from_zero = commit is not None and (self._numbers(commit) == -1).any()
-        return 0 if terms == [0] or counts_from_zero else 1
+        has_placeholder = terms[0] == 0
+        is_below_zero = commit is not None and bool((self._numbers(commit) == -1).any())
+        first = min(indexes, default=0 if has_placeholder or is_below_zero else 1)
+        self.counts_from_zero = first == 0 and not has_placeholder
+        self.sources["raft.log_from"].append({"constant": first, "when": {path: "*"}})
+
+    def run_lines(self) -> list[str]:
+        """Writes the lines of [run] with which the entries and commits are judged."""
+        from_zero = [f'"{COUNTS_FROM_ZERO}" = true'] if self.counts_from_zero else []
+        return [PRINTED, *from_zero] if self.sources else []
 
     def _may_be_compacted(self) -> bool:
         log = self.log

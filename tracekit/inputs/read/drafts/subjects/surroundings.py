@@ -18,13 +18,14 @@ from functools import cached_property
 
 from tracekit.base.arrays import Bool
 from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_logical_clock, is_named, meaning
-from tracekit.inputs.read.drafts.log_columns import LogColumns, Tables, assignment
+from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Tables, assignment
 from tracekit.inputs.read.drafts.subjects.exchange import BESIDE, Exchange
 from tracekit.inputs.read.drafts.subjects.labels import act_of, step_of
 from tracekit.inputs.read.drafts.subjects.parties import INTERNAL, RECEIVE, SEND, Kinds
 
 MERGE = "merge"
 STATE = "state"
+SESSION = "session"
 
 
 class Surroundings:
@@ -33,15 +34,17 @@ class Surroundings:
     Attributes
     ----------
     label: the column that tells those rows from the calls, if there are any.
-    meanings: by label, a send, a receive, a merge or a state.
+    meanings: by label, a send, a receive, a merge, a state, or a session's start or end.
+    has_locks: whether `acquire` and `release` may be about locks, and not about sessions.
     """
 
-    def __init__(self, log: LogColumns) -> None:
+    def __init__(self, log: LogColumns, *, has_locks: bool) -> None:
+        self.has_locks = has_locks
         self.log = replace(log, used=set(), ignore={}, needed=set())
         by_column = {path: self._interpret(path) for path in log.label_columns()}
         self.label = max(by_column, key=lambda path: len(by_column[path]), default="")
         self.meanings = by_column.get(self.label, {})
-        self.rows = self._rows(SEND, RECEIVE, MERGE, STATE)
+        self.rows = self._rows(*self.meanings.values())
 
     def _interpret(self, path: str) -> dict[str, str]:
         log = self.log
@@ -50,6 +53,8 @@ class Surroundings:
             step = None if meaning(label, CALLS) == "read" else step_of(label, "store")
             if known := act_of(label) or step:
                 meanings[label] = known
+            elif not self.has_locks and has_word(label, "@brief_lock"):
+                meanings[label] = SESSION
 
         # A merge repeats a write. A row with a new value, as `remote_write` may have, is a call.
         column = log.table.column(path)
@@ -136,6 +141,6 @@ class Surroundings:
             value = next((path for path in named if (log.present(path) == rows).all()), None)
         if not value or not rows.any():
             return []
-        names = [{"constant": "replica.state", "when": when}, {"column": self.label}]
+        names: list[Source] = [{"constant": "replica.state", "when": when}, {"column": self.label}]
         lines = assignment("name", names) + log.line("replica.key", key, when=when)
         return lines + log.line("replica.value", value, absent="nil", when=when)

@@ -76,9 +76,9 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         columns, at=at, path=at, processes=processes, run=run, inferred=tuple(inferred)
     )
     if mapping.run.other.get(PRINTED) and not mapping.lines:  # Lines wait for the whole run.
-        from tracekit.inputs.read.descriptions.linking import raft_zeros
+        from tracekit.inputs.read.mappings.events.placeholders import drop_placeholders
 
-        trace = raft_zeros.drop_placeholders(raft_zeros.declare_first_index(trace))
+        trace = drop_placeholders(trace)
     # The values may all be `null`.
     has_values = "value" in events.columns and events.columns["value"].present.any()
     return spell_out_nil(trace) if reader.states_nil or has_values else trace

@@ -72,7 +72,8 @@ def _has(log: LogColumns, parts: Sequence[Part], targets: Sequence[str]) -> Bool
     present = (
         part.columns[one].present for part in parts for one in targets if one in part.columns
     )
-    return np.any([log.present(None), *present], axis=0)
+    rows: Bool = np.any([log.present(None), *present], axis=0)
+    return rows
 
 
 def _unread_rows(

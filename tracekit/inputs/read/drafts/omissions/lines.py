@@ -23,9 +23,9 @@ from tracekit.inputs.read.accounts.naming import CLOCKS, labels_of, naming
 from tracekit.inputs.read.drafts.echoes import REQUEST_ID, is_client, request_ids
 from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named, listed, words
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns
+from tracekit.inputs.read.drafts.omissions.evidence import find_unread
 from tracekit.inputs.read.drafts.parts import Part
 from tracekit.inputs.read.drafts.subjects.labels import UNDER_WAY
-from tracekit.inputs.read.drafts.unread_evidence import find_unread
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.trace.columns import matching, numbers_of
 
