@@ -17,6 +17,7 @@ from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.doubts import with_doubts, with_questions
+from tracekit.inputs.read.drafts.guesses import has_word
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Tables, inline
 from tracekit.inputs.read.drafts.subjects import calls
 from tracekit.inputs.read.drafts.subjects.meanings import (
@@ -25,7 +26,6 @@ from tracekit.inputs.read.drafts.subjects.meanings import (
     SUBJECTS,
     Subject,
     Subjects,
-    mentions,
     subjects_about,
 )
 from tracekit.inputs.read.drafts.subjects.surroundings import Surroundings
@@ -168,7 +168,7 @@ class Parts:
         has_locks = True
         if log.is_table and EXPECTS_STORE in about:
             # Other subjects keep their checks, but a lock must be called one.
-            has_locks = mentions(log, "lock lease mutex")
+            has_locks = any(has_word(name, "@lock") for name in (*log.paths, *log.all_labels()))
             wanted = [one for one in self.wanted if has_locks or one.topic != "locks"]
             self.wanted = sorted(wanted, key=lambda one: not one.is_calls)
         subject, tables, view = Subjects(log).best(self.wanted)

@@ -137,7 +137,7 @@ class Subjects:
 
     def readings(self, subject: Subject) -> Iterator[tuple[Tables, LogColumns]]:
         """Yields the tables of a subject for each column that says something about it."""
-        if subject.needs and not mentions(self.log, subject.needs):
+        if subject.needs and not _mentions(self.log, subject.needs):
             return
         for column, view in _views(self.log, self.messages, subject):
             if tables := subject.build(view):
@@ -146,7 +146,7 @@ class Subjects:
                 yield replace(tables, lines=lines + tables.lines), view
 
 
-def mentions(log: LogColumns, spec: str) -> bool:
+def _mentions(log: LogColumns, spec: str) -> bool:
     """Whether a row or a column's name has one of some words, even as a part of another."""
     pattern = f"(?i){any_of(spec).pattern}"
     return bool(re.search(pattern, " ".join(log.paths)) or matching(log.table.texts, pattern).any())
