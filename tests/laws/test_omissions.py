@@ -102,19 +102,22 @@ FIELDS = {
         f"{at(2)} [n1] [term 1] [LEADER] ran command x=1 at index 7",
         f"{at(3)} [n2] [term 1] [FOLLOWER] ran command x=2 at index 7",
     ],
-    "a clock in a table": [
-        "time,worker,event,lock,lamport",
-        *(
-            f"{at(k)},w{k // 2},lock {'released' if k % 2 else 'acquired'},db,{9 - k}"
-            for k in range(4)
-        ),
-    ],
     "a step of a transaction": [
         '{"node":"s2","txn":6,"msg":"could not write the prepare record"}',
         '{"node":"s1","txn":6,"msg":"committed"}',
         '{"node":"s2","txn":6,"msg":"committed"}',
     ],
 }
+
+
+@pytest.mark.slow
+def test_a_clock_that_falls_beside_a_tables_locks_is_violated(tmp_path):
+    rows = [
+        f"{at(k)},w{k // 2},lock {'released' if k % 2 else 'acquired'},db,{9 - k}" for k in range(4)
+    ]
+    result = analyze(tmp_path, {"run.log": ["time,worker,event,lock,lamport", *rows]})
+    assert [check.check for check in result.checks if check.violations] == ["clock.lamport"]
+    assert result.exit_code == 1
 
 
 @pytest.mark.slow

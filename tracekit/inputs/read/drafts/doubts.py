@@ -49,7 +49,7 @@ from tracekit.inputs.read.drafts.log_columns import (
     inline,
 )
 from tracekit.inputs.read.drafts.other_readings import other_readings
-from tracekit.inputs.read.drafts.subjects.noise import is_noise
+from tracekit.inputs.read.drafts.subjects.noise import is_noise, is_telling
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.events.statements import BOUNDS
@@ -239,6 +239,8 @@ class _Trial:
             has_known_role = is_named(path, "duration", "time", "to", "from", "thread")
             known = has_known_role or has_word(path, "@measures @server") or is_logical_clock(path)
             known |= words(path)[-1:] != ["id"] and is_named(path, "process")
+            if self.log.is_table and set(self.of["f"]) == {"write"}:  # No read can test a column.
+                known |= not is_telling(path, cells)
             if not known and 1 < len({cells[k] for k in rows}) <= len(rows) / 2:
                 yield path, cells
 

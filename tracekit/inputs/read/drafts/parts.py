@@ -52,6 +52,8 @@ class Part:
     layout: the lines of the mapping that say how the log is written.
     log: the rows that were drafted, with the columns of the tables' templates.
     drafted: which rows of the whole log those are.
+    is_beside: whether it is the `Surroundings` of another part. All their rows have a meaning, and
+        they raise no question.
     """
 
     subject: Subject
@@ -59,6 +61,7 @@ class Part:
     layout: Sequence[str]
     log: LogColumns
     drafted: Bool
+    is_beside: bool = False
 
     @cached_property
     def mapping(self) -> MappingFile | None:
@@ -87,6 +90,8 @@ class Part:
 
         A term or a time in a message without one is not enough.
         """
+        if self.is_beside:
+            return self.drafted
         if "f" in self.columns:
             has_content = self.columns["f"].present
         else:
@@ -96,18 +101,12 @@ class Part:
                 has_content = np.zeros_like(self.drafted)
         is_vague = np.zeros_like(self.drafted)
         is_vague[self.drafted] = self.log.present(UNFITTED if self.log.templates else None)
+        for path, texts in self.log.ignore.items():
+            is_vague[self.drafted] |= self.log.table.column(path).matching(texts)
         for target in self.columns.keys() & {"commit.vote", "commit.decision"}:
             if self.log.label:  # A row such as `decide` may have its meaning in another column.
                 is_vague &= ~self.columns[target].present
-        rows: Bool = has_content & self.drafted & ~is_vague & ~self.ignored
-        return rows
-
-    @cached_property
-    def ignored(self) -> Bool:
-        """Which rows of the whole log the subject has no use for."""
-        rows = np.zeros_like(self.drafted)
-        for path, texts in self.log.ignore.items():
-            rows[self.drafted] |= self.log.table.column(path).matching(texts)
+        rows: Bool = has_content & self.drafted & ~is_vague
         return rows
 
     @property
@@ -136,7 +135,7 @@ class Part:
 
         is_asked: whether the user has said what the log is about.
         """
-        if self.mapping is None:
+        if self.mapping is None or self.is_beside:
             return self.tables.lines
         lines = with_doubts(self.tables.lines, self.mapping, self.log, is_asked=is_asked)
         if (
@@ -193,13 +192,13 @@ class Parts:
         lines = _extend(main.tables.lines, around.clock_lines(), around.run_lines())
         main = replace(main, tables=replace(main.tables, lines=lines))
 
-        rows = around.rows | (main.ignored & bool(around.clock_lines()))
-        beside = None
-        if rows.any():
-            tables = around.tables(has_intervals=has_intervals)
-            beside = Part(SUBJECTS[-1], tables, self.layout, around.log.select(rows), rows)
-            beside = beside if beside.understood.any() else None
-        if beside is None or self.conditions([main, beside]):
+        if not around.rows.any():
+            self.main = main
+            return
+        tables = around.tables(has_intervals=has_intervals)
+        log = around.log.select(around.rows)
+        beside = Part(SUBJECTS[-1], tables, self.layout, log, around.rows, is_beside=True)
+        if self.conditions([main, beside]):
             self.main = main
             self.beside = beside
 

@@ -114,7 +114,8 @@ class Writer:
 
         They may be the rows of that other subject.
         """
-        idle = parts[0].log.ignore if len(parts) == 1 else {}
+        is_alone = all(part.is_beside for part in parts[1:])
+        idle = parts[0].log.ignore if is_alone else {}
         repeats = [*patterns, *self.ignored]
         if any(line.startswith("ignore") for line in self.layout) or not (idle or repeats):
             return []

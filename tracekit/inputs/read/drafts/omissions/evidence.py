@@ -42,7 +42,9 @@ EVIDENCE = {
         Evidence("raft.vote", "votes"),
     ),
     "commits": (Evidence("commit.vote", "votes"),),
-    "snapshots": (Evidence("snapshot.messages", "channel states", ("snapshot.value",)),),
+    "snapshots": (
+        Evidence("snapshot.messages", "channel states", ("snapshot.value", "snapshot.item")),
+    ),
 }
 """By topic."""
 
@@ -65,6 +67,8 @@ def unused_columns(log: LogColumns, parts: Sequence[Part]) -> list[str]:
     used = {path for part in parts for path in (*part.paths(), *part.log.ignore)}
     used |= {path for part in parts if part.mapping for path in part.mapping.layout.templates}
     used |= {path.partition("[")[0] for path in used}
+    for part in (part for part in parts if "snapshot.total" in part.columns):  # It is a constant.
+        used |= {path for path in part.log.used if has_word(path, "@total @expected_total")}
     return [path for path in log.paths if not any(f"{path}.".startswith(f"{one}.") for one in used)]
 
 

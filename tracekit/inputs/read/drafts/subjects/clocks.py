@@ -354,11 +354,13 @@ class Clocks:
         paths = self._named_carried(target)
         return next((path for path in paths if has_word(path, "@logical") or not matched), None)
 
-    def keep_event_clocks(self) -> None:
+    def keep_event_clocks(self, *, has_data: bool) -> None:
         """Forgets the clocks that may be the versions of a store's data.
 
         A version stands still at reads, or merges when an update is applied and not when it
         arrives. The rules for the clocks of events would accuse it.
+
+        has_data: whether some rows read values, whose versions may also fall.
         """
         acts = self.parties.acts
         for target, own in list(self.own.items()):
@@ -366,7 +368,9 @@ class Clocks:
             internal = [step.size for step in steps if acts[step.row] == INTERNAL]
             received = [step.size for step in steps if acts[step.row] == RECEIVE]
             stands_still = 0 in internal or 0 in received
-            often_falls = sum(size < 0 for size in internal) > max(1, len(internal) / 10)
+            often_falls = has_data and sum(size < 0 for size in internal) > max(
+                1, len(internal) / 10
+            )
             merges_late = max(internal, default=0) > 1 == max(received, default=0)
             has_name = all(is_named(path, target) for path in own.values())
             if stands_still or often_falls or merges_late or not has_name:

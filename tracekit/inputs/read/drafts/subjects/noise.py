@@ -22,14 +22,20 @@ RISING = ("raft.term", "raft.commit", "smr.index")
 
 def is_noise(path: str, cells: Strings, target: str, of: Columns) -> bool:
     """Whether a column's name and values both speak against its being part of a target."""
-    is_telling = is_named(path, "scope", "raft.group", "outcome") or has_word(path, "@runs")
-    if is_telling or any(outcome_of(cell) for cell in set(cells) if cell and not cell.isdecimal()):
+    if is_telling(path, cells):
         return False
     if target == "lock.name":
         return _splits_holds(cells, of)
     if target == "raft.term":
         return not _sorts_out_leaders(cells, of) and not _sorts_out_falls(cells, of)
     return _is_spread_over_steps(cells, target, of)
+
+
+def is_telling(path: str, cells: Strings) -> bool:
+    """Whether a column has the name of a scope or an outcome, or the words of an outcome."""
+    if is_named(path, "scope", "raft.group", "outcome") or has_word(path, "@runs"):
+        return True
+    return any(outcome_of(cell) for cell in set(cells) if cell and not cell.isdecimal())
 
 
 def _groups(rows: Sequence[int], *columns: Strings) -> list[list[int]]:
@@ -89,4 +95,6 @@ def _is_spread_over_steps(cells: Strings, target: str, of: Columns) -> bool:
     decides = [one and "decides" for one in of["commit.decision"]]
     repeats = _groups(rows, of["process"], of[target], decides, *steps)
     is_own = all(_count(cells, own) == 1 for own in _groups(rows, of["process"]))
-    return not is_own and all(_count(cells, own) == 1 for own in repeats)
+    # A replica that has restarted applies the same commands again.
+    differing = of["smr.command"] if target == "smr.index" else cells
+    return not is_own and all(_count(differing, own) == 1 for own in repeats)

@@ -454,7 +454,8 @@ class _Snapshots:
         """
         log = self.log
         exchange = self.exchange
-        if not self.marker and (exchange.ids or len(exchange.peers) < 2):
+        needs_order = len(exchange.peers) == 2 and not any(exchange.clocks.vectors)
+        if not self.marker and (exchange.ids or not needs_order):
             return exchange.message_lines()
         peers = exchange.peer_sources()
         if self.broadcasts:
@@ -592,11 +593,9 @@ class _Snapshots:
                 if 0.8 < total / (sum(held.values()) or -1) < 2
             }
             if len(totals) == 1:
-                return {
-                    "snapshot.total": [
-                        {"constant": totals.pop(), "when": {MEANING: self.events["record"]}}
-                    ]
-                }
+                log.used |= {path for path in log.paths if has_word(path, spec)}
+                when = {MEANING: self.events["record"]}
+                return {"snapshot.total": [{"constant": totals.pop(), "when": when}]}
         return {"snapshot.balance": balances}
 
     def _questions(self) -> list[str]:

@@ -84,7 +84,8 @@ class Surroundings:
         acts = {label: self.meanings[label] for label in self._labels(SEND, RECEIVE)}
         log = replace(self.log, used={path for path in self.log.paths if is_named(path, "key")})
         exchange = Exchange(log, ~log.present(None), Kinds(self.label if acts else None, acts))
-        exchange.clocks.keep_event_clocks()
+        has_data = any(is_named(path, "argument", "answer") for path in log.paths)
+        exchange.clocks.keep_event_clocks(has_data=has_data)
         return exchange
 
     def calls(self) -> LogColumns:
