@@ -159,6 +159,7 @@ class _Trial:
             *(path for source in mapping.sources for path in source.paths),
         }
         used |= {path.partition("[")[0] for path in used}
+        used |= {path.rpartition(".")[0] for path in used}  # It is empty in some rows.
         self.spare = {path: cells(log.table.column(path)) for path in log.paths if path not in used}
         self.is_anonymous = self.sources("process") == [log.file] and not log.log.any()
 

@@ -20,6 +20,7 @@ from tracekit.english.labels import CLIENT
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.naming import CLOCKS, CLOCKS_BESIDE_RAFT
 from tracekit.inputs.read.drafts.guesses import (
+    CALLS,
     UNIT_WORDS,
     has_word,
     is_logical_clock,
@@ -218,7 +219,8 @@ class LogColumns:
     def label_columns(self) -> list[str]:
         """Returns the columns in which a table names its kinds of rows."""
         named = [path for path in self.paths if self.is_table and is_named(path, "label")]
-        paths = dict.fromkeys(filter(None, [self.label, *named]))
+        of_calls = self.of_words(CALLS, ("write",)) if self.is_table else None
+        paths = dict.fromkeys(filter(None, [self.label, *named, of_calls]))
         return [path for path in paths if self.table.column(path).is_text and self.words(path)]
 
     def all_labels(self) -> list[str]:
@@ -345,6 +347,7 @@ class LogColumns:
         by_name = [path for role in roles for path in self.ranked(role) if path in common]
 
         ends = [path for path in (self.named("to"), self.named("from")) if path]
+        ends += [path for path in self.paths if self.is_table and is_named(path, "raft.vote")]
         peers = {name for path in ends for name in self.words(path)}
 
         like_peers = []
@@ -510,7 +513,9 @@ class LogColumns:
         counts = np.bincount(self.table.column(path).codes + 1)[1:]
         return bool((counts == 2).mean() > 0.5) if len(counts) else False
 
-    def translation(self, target: str, path: str | None, table: Mapping[str, str]) -> list[str]:
+    def translation(
+        self, target: str, path: str | None, table: Mapping[str, str], **options: Any
+    ) -> list[str]:
         """Writes the line for a column of words, translating those that differ from tracekit's."""
         there = self.words(path) if path else Counter[str]()
         known = {
@@ -519,7 +524,7 @@ class LogColumns:
         if set(there) <= set(table.values()):
             known = {}
         kept = {"keep": True} if known and len(known) < len(there) else {}
-        return self.line(target, path, values=known or None, **kept)
+        return self.line(target, path, values=known or None, **kept, **options)
 
     def lacks(self, path: str) -> bool:
         """Whether one of the logs, or another log of the same system, may lack a column."""

@@ -151,7 +151,7 @@ def _other_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
     )
     chosen = columns["raft.term"].texts()
     for label, source, values in _numbers(rows, log):
-        is_same = values.texts().equals(chosen)
+        is_same = values.only(columns["raft.term"].present | (not log.label)).texts().equals(chosen)
         if (
             label.lower().replace("_", "") in listed("@term @raft.term")
             and label != "t"

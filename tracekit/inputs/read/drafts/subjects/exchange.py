@@ -143,7 +143,13 @@ class Exchange(Parties):
 
     def process_lines(self) -> list[str]:
         """Writes the line that says who acts."""
-        return self.log.lines("process", [*map(self.name_source, self.sources(self.actor))])
+        lines = self.log.lines("process", [*map(self.name_source, self.sources(self.actor))])
+        origins, targets = (self.log.cells(self.actor[act]) for act in (SEND, RECEIVE))
+        steps = (k for k in self.rows[INTERNAL] if origins[k] and targets[k])
+        if self.log.label and any(origins[k] != targets[k] for k in steps):
+            question = "Some rows that are no messages name two processes. Which of them acts?"
+            lines.insert(0, f"unsure.process = {inline(question)}")
+        return lines
 
     def kind_lines(self) -> list[str]:
         """Writes the lines for an event's kind, and for its position if the rows are unordered."""

@@ -6,11 +6,13 @@ readers of prose interpret the rest. Sends and receives get their meaning beside
 
 from __future__ import annotations
 
+import re
+
 from tracekit.base.spelling import split_words
 from tracekit.english.lists import WORDS
 from tracekit.inputs.read.drafts.guesses import has_word
-from tracekit.inputs.read.drafts.prose import protocols
-from tracekit.inputs.read.drafts.prose.sentences import Reading, Sentence
+from tracekit.inputs.read.drafts.prose import messages, protocols
+from tracekit.inputs.read.drafts.prose.sentences import Reading, Sentence, tokenize
 
 UNDER_WAY = "under way"
 """The meaning of a step of a transaction that is neither a vote nor a decision."""
@@ -63,6 +65,15 @@ def lock(s: Sentence) -> Reading | None:
     if not reading and has_word(s.text, "@asks") and not act_of(s.text) and s.about("@lock"):
         return Reading("lock.request", 0)
     return reading
+
+
+def snapshot(s: Sentence) -> Reading | None:
+    """Reads the steps of a snapshot. A channel may be said to deliver its messages."""
+    text = re.sub(r"(?i)deliver(?:ed)?", " receive ", s.text).strip(" ._")
+    if text == s.text or any(token.variable for token in s.tokens):
+        return messages.snapshot(s)
+    reading = messages.snapshot(Sentence(text, tuple(tokenize(text)), s.context))
+    return reading and Reading(reading.meaning, 0)
 
 
 def _message(s: Sentence) -> Reading | None:

@@ -219,7 +219,9 @@ def _views(
         says_more = any(
             template.meaning not in (SEND, RECEIVE, labels.UNDER_WAY) for template in templates
         )
-        if not templates or (read is subject.read_label and not says_more):
+        # Markers may have their name in another column.
+        is_enough = says_more or read in (subject.read, labels.snapshot)
+        if not templates or not is_enough:
             continue
         table = log.table.take(np.arange(len(log.table)))
         slots = [
@@ -346,7 +348,12 @@ def _name(
 
 SUBJECTS = (
     Subject(
-        "snapshots", "snapshot clock channel", message_readers.snapshot, snapshots, needs="@marker"
+        "snapshots",
+        "snapshot clock channel",
+        message_readers.snapshot,
+        snapshots,
+        needs="@marker",
+        read_label=labels.snapshot,
     ),
     Subject("queues", "partition", readers.partition, partial(_events, protocols.partitions)),
     Subject(CALLS, "isolation", readers.statement, calls.statements),
@@ -387,7 +394,14 @@ SUBJECTS = (
     Subject("queues", "consistency queue", readers.queue, calls.queue),
     Subject("queues", "lock", readers.job, partial(_events, protocols.jobs)),
     Subject(CALLS, HISTORY, readers.call, calls.calls, coexists=True),
-    Subject("snapshots", "snapshot", message_readers.snapshot, cuts, needs="@snapshot record"),
+    Subject(
+        "snapshots",
+        "snapshot",
+        message_readers.snapshot,
+        cuts,
+        needs="@snapshot record",
+        read_label=labels.snapshot,
+    ),
     Subject(
         MESSAGES, "clock channel", message_readers.message, partial(_events, _plain), coexists=True
     ),

@@ -108,9 +108,22 @@ class Parties:
             if not named and not (
                 log.log.any() and ends & set(map(_core, log.table.column(actor).labels))
             ):
-                return {SEND: origin, RECEIVE: to, INTERNAL: origin}
+                by_end = {SEND: origin, RECEIVE: to, INTERNAL: origin}
+                actor = self._column_of_own_end(by_end)
+                if not actor:
+                    return by_end
         log.needed.add(log.take(actor))
         return dict.fromkeys(ACTS, actor)
+
+    def _column_of_own_end(self, ends: Mapping[str, str]) -> str:
+        """Returns a column that has the sender in each send, and the receiver in each receive."""
+        log = self.log
+        acts = [self.kinds.get(word or "") for word in log.cells(self.kind)]
+        own = {k: log.cells(ends[act])[k] for k, act in enumerate(acts) if act in (SEND, RECEIVE)}
+        for path in log.free():
+            if log.present(path).all() and all(log.cells(path)[k] == own[k] for k in own):
+                return path
+        return ""
 
     def _restore_order(self) -> str | None:
         """Sorts the sample by a column that numbers each process's events.

@@ -198,12 +198,15 @@ def raft(log: LogColumns) -> Fields | None:
         stated_roles = [
             source | _without_hearsay(log) for source in _meanings(log, *ROLES_IN_SENTENCES)
         ]
-    lines = log.translation("raft.role", role, _roles(log, role))
+    lagging = [step for step in (*WRITES, "commit", "apply") if logs and logs.lags(log.meant(step))]
+    # A role without its term would be an election that cannot be checked.
+    lines = log.translation(
+        "raft.role", role, _roles(log, role), unless={MEANING: lagging} if lagging else None
+    )
     lines += assignment("raft.role", stated_roles)
     # A receive without its server's role may have the fields of the message.
     heard = ["receive"] if (log.meant("receive") & ~log.present(role)).any() else []
     own = {MEANING: heard} if heard else None
-    lagging = [step for step in (*WRITES, "commit", "apply") if logs and logs.lags(log.meant(step))]
     lines += _term_line(log, term, rows, [*heard, *lagging], is_state=bool(role or vote))
     if vote:
         lines += log.line("raft.vote", vote, **spelling_options(log, "raft.vote", vote), unless=own)

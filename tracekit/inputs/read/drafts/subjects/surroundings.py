@@ -55,6 +55,8 @@ class Surroundings:
                 meanings[label] = known
             elif not self.has_locks and has_word(label, "@brief_lock"):
                 meanings[label] = SESSION
+            elif not meaning(label, CALLS) and self._names_peer(path, label):
+                meanings[label] = MERGE
 
         # A merge repeats a write. A row with a new value, as `remote_write` may have, is a call.
         column = log.table.column(path)
@@ -65,6 +67,16 @@ class Surroundings:
             for label, known in meanings.items()
             if known != MERGE or log.labels(value, column.among([label])) <= written
         }
+
+    def _names_peer(self, path: str, label: str) -> bool:
+        """Whether a kind of row has a value and another process, as no read has."""
+        log = self.log
+        column = log.table.column(path)
+        rows = column.among([label])
+        calls = column.among([one for one in log.words(path) if meaning(one, CALLS) == "read"])
+        peer = log.covering(rows, "to", "from", "peer")
+        is_own = bool(peer) and calls.any() and not log.present(peer)[calls].any()
+        return is_own and bool(log.covering(rows, "argument"))
 
     def _labels(self, *wanted: str) -> list[str]:
         return [label for label, known in self.meanings.items() if known in wanted]
