@@ -240,6 +240,7 @@ class _Trial:
             has_known_role = is_named(path, "duration", "time", "to", "from", "thread")
             known = has_known_role or has_word(path, "@measures @server") or is_logical_clock(path)
             known |= words(path)[-1:] != ["id"] and is_named(path, "process")
+            known |= self.log.is_table and has_word(path, "@versions")
             if self.log.is_table and set(self.of["f"]) == {"write"}:  # No read can test a column.
                 known |= not is_telling(path, cells)
             if not known and 1 < len({cells[k] for k in rows}) <= len(rows) / 2:

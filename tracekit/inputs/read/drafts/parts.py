@@ -52,7 +52,8 @@ class Part:
     layout: the lines of the mapping that say how the log is written.
     log: the rows that were drafted, with the columns of the tables' templates.
     drafted: which rows of the whole log those are.
-    is_beside: whether it is the `Surroundings` of another part. All their rows have a meaning, and
+    is_main: whether it has the whole log but for the `Surroundings` of its rows.
+    is_beside: whether it is those surroundings. All their rows have a meaning, and
         they raise no question.
     """
 
@@ -61,6 +62,7 @@ class Part:
     layout: Sequence[str]
     log: LogColumns
     drafted: Bool
+    is_main: bool = False
     is_beside: bool = False
 
     @cached_property
@@ -141,7 +143,7 @@ class Part:
         if (
             self.subject.topic == "locks"
             and "lock.name" not in self.columns
-            and not self.drafted.all()
+            and not (self.is_main or self.drafted.all())
         ):
             reading = {
                 "if": "each process has its own lock",
@@ -190,7 +192,7 @@ class Parts:
         if has_intervals or set(main.paths("process")) != set(around.exchange.actor.values()):
             around.exchange.clocks.own.clear()
         lines = _extend(main.tables.lines, around.clock_lines(), around.run_lines())
-        main = replace(main, tables=replace(main.tables, lines=lines))
+        main = replace(main, tables=replace(main.tables, lines=lines), is_main=True)
 
         if not around.rows.any():
             self.main = main

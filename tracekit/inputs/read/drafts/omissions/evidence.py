@@ -37,8 +37,8 @@ class Evidence(NamedTuple):
 
 EVIDENCE = {
     "leaders": (
-        Evidence("raft.commit", "commits", ("smr.command", "raft.entry_terms")),
-        Evidence("raft.entry_terms", "log entries", ("smr.command", "raft.commit")),
+        Evidence("raft.commit", "commits", ("smr.command",)),
+        Evidence("raft.entry_terms", "log entries"),
         Evidence("raft.vote", "votes"),
     ),
     "commits": (Evidence("commit.vote", "votes"),),
@@ -80,19 +80,39 @@ def _has(log: LogColumns, parts: Sequence[Part], targets: Sequence[str]) -> Bool
     return rows
 
 
+def _find_messages(log: LogColumns, parts: Sequence[Part]) -> Bool:
+    """Returns the sends, the receives, and other rows with both ends of a message, such as drops."""
+    kinds = (part.columns["kind"] for part in parts if "kind" in part.columns)
+    has_ends = log.present(log.named("from")) & log.present(log.named("to"))
+    rows: Bool = np.any([has_ends, *(kind.among(("send", "receive")) for kind in kinds)], axis=0)
+    return rows
+
+
+def _has_entry(log: LogColumns, rows: Bool) -> bool:
+    """Whether some rows have an index and an entry's term or command, as other rows have not."""
+    index = log.covering(rows, "raft.index")
+    has_content = log.covering(rows, "raft.entry_term", "smr.command")
+    return bool(index and has_content) and not log.present(index).all()
+
+
 def _unread_rows(
     log: LogColumns, parts: Sequence[Part], evidence: Evidence
 ) -> Iterator[tuple[str, Bool]]:
     """Yields the kinds of rows that are named after the evidence, and gave none."""
     is_read = _has(log, parts, (evidence.field, *evidence.others))
     is_any_read = _has(log, parts, (evidence.field,)).any()
+    is_message = _find_messages(log, parts)
     for path in parts[0].log.label_columns():
         for label in log.words(path):
-            if not has_word(label, WORDS["evidence"][evidence.field]) or is_request(label):
+            rows = log.table.column(path).among([label])
+            step = step_of(label, "raft")
+            has_sign = has_word(label, WORDS["evidence"][evidence.field])
+            if evidence.field == "raft.entry_terms":
+                has_sign = step not in ("commit", "apply") and (has_sign or _has_entry(log, rows))
+            if not has_sign or is_request(label):
                 continue
             # A message only repeats the steps, if those are read. So does a refused proposal.
-            is_repeat = act_of(label) or step_of(label, "raft") == "propose"
-            rows = log.table.column(path).among([label])
+            is_repeat = act_of(label) or is_message[rows].all() or step == "propose"
             if not (is_repeat and is_any_read) and not is_read[rows].any():
                 yield f"the `{label}` rows", rows
 
@@ -105,8 +125,9 @@ def _unread_columns(
     is_excused = is_read.copy()
     if evidence.field in part.columns and "raft.vote" in part.columns:
         is_excused &= ~part.columns[evidence.field].among(("",))  # A vote for nobody shows none.
+    is_excused |= _has(log, [part], ("smr.command",))  # Its index and term are the entry's.
     if is_read.any():
-        is_excused |= part.columns["kind"].among(("send", "receive"))
+        is_excused |= _find_messages(log, [part])
         is_excused |= _has(log, [part], evidence.others)
     for path in unused:
         column = log.table.column(path)
@@ -119,7 +140,7 @@ def _looks_like(log: LogColumns, path: str, evidence: Evidence) -> bool:
     """A number of entries or votes, or the end of a log, is too little to check."""
     if is_logical_clock(path) or not has_word(path, WORDS["evidence"][evidence.field]):
         return False
-    if has_word(path, "@not_a_step @measures level last prev can has"):
+    if has_word(path, "@not_a_step @measures level last prev old can has"):
         return False
     are_numbers = all(text.lstrip("-").replace(".", "").isdecimal() for text in log.examples(path))
     is_count = are_numbers and words(path)[-1] in ("entries", "votes")

@@ -75,6 +75,16 @@ def _with_labels(log: LogColumns, parts: Sequence[Part]) -> pa.Array:
     return texts
 
 
+def _is_no_further_amount(log: LogColumns, path: str, amounts: Collection[str], rows: Bool) -> bool:
+    """Whether a column of recorded states repeats their amount, or is one that markers have too."""
+    texts = log.table.column(path).texts().filter(rows)
+    if any(texts.equals(log.table.column(amount).texts().filter(rows)) for amount in amounts):
+        return True
+    markers = log.meant(*(word for word in log.words(MEANING) if "marker" in word.split()))
+    is_amount = is_named(path, "balance", "amount")
+    return not is_amount and bool(markers.any() and log.present(path)[markers].all())
+
+
 class Omissions:
     """The lines of a log, and what its draft takes from each.
 
@@ -251,6 +261,12 @@ class Omissions:
         for path in log.paths:
             is_part = is_named(path, "balance", "amount") or path.rpartition(".")[0] in parents
             is_part |= path in log.slots and path.startswith(("number", "subject"))
+            if (
+                log.label
+                and path not in amounts
+                and _is_no_further_amount(log, path, amounts, records)
+            ):
+                continue
             if is_part and (path in amounts or path not in used):
                 texts = log.table.column(path).texts().fill_null("")
                 if log.table.notation and log.table.notation.has_decimal_comma:

@@ -10,7 +10,7 @@ import re
 
 from tracekit.base.spelling import split_words
 from tracekit.english.lists import WORDS
-from tracekit.inputs.read.drafts.guesses import has_word
+from tracekit.inputs.read.drafts.guesses import CALLS, KINDS, RAFT_EVENTS, has_word, meaning
 from tracekit.inputs.read.drafts.prose import messages, protocols
 from tracekit.inputs.read.drafts.prose.sentences import Reading, Sentence, tokenize
 
@@ -38,17 +38,21 @@ def raft(s: Sentence) -> Reading | None:
     stated = protocols.raft(s)
     if any(token.variable for token in s.tokens) or (stated and stated.meaning != "apply"):
         return stated
+    if len(split_words(s.text)) == 1 and (role := step_of(s.text, "role")):
+        return Reading(role, 0)
     step = step_of(s.text, "raft")
-    is_proposal = step == "propose" and not has_word(s.text, "@hedges reply response")
-    if step and (is_proposal or not (is_request(s.text) or act_of(s.text))):
+    # A client's request is a proposal.
+    label = re.sub("(?i)request", "", s.text) if step == "propose" else s.text
+    if step and not (is_request(label) or act_of(label) or meaning(label, CALLS) == "read"):
         return Reading(step, 0)
     return _message(s) or stated
 
 
 def is_request(label: str) -> bool:
     """Whether a label names a request, a response, a refusal or a timer, and not a step."""
-    is_append_entries = "appendentries" in "".join(split_words(label))
-    return is_append_entries or has_word(label, "@not_a_step @hedges")
+    letters = "".join(split_words(label))
+    is_rpc = "appendentries" in letters or (letters in RAFT_EVENTS and letters.startswith("msg"))
+    return is_rpc or has_word(label, "@not_a_step @hedges")
 
 
 def commit(s: Sentence) -> Reading | None:
@@ -68,14 +72,23 @@ def lock(s: Sentence) -> Reading | None:
 
 
 def snapshot(s: Sentence) -> Reading | None:
-    """Reads the steps of a snapshot. A channel may be said to deliver its messages."""
-    text = re.sub(r"(?i)deliver(?:ed)?", " receive ", s.text).strip(" ._")
-    if text == s.text or any(token.variable for token in s.tokens):
+    """Reads the steps of a snapshot, with a table's words for sends and receives."""
+    act = _direction(s.text)
+    if not act or act_of(s.text) or any(token.variable for token in s.tokens):
         return messages.snapshot(s)
+    text = f"{act}_{s.text}"
     reading = messages.snapshot(Sentence(text, tuple(tokenize(text)), s.context))
     return reading and Reading(reading.meaning, 0)
 
 
 def _message(s: Sentence) -> Reading | None:
-    act = act_of(s.text)
+    act = act_of(s.text) or _direction(s.text)
     return Reading(act, 0) if act else None
+
+
+def _direction(label: str) -> str | None:
+    """Reads labels such as ``msg_out`` and ``deliver_marker``, but not ``in_transit``."""
+    first, *others = split_words(label) or [""]
+    ends = [*others[-1:], *([] if others and first == "in" else [first])]
+    acts = (KINDS.get(word) for word in ends if len(word) > 1)
+    return next((act for act in acts if act in ("send", "receive")), None)

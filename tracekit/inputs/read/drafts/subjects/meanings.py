@@ -191,6 +191,13 @@ def _is_prose(log: LogColumns, path: str) -> bool:
     return sentences * 3 > len(texts)
 
 
+def _has_phrases(log: LogColumns, path: str) -> bool:
+    """Whether a column has a few phrases without values, such as ``commit index updated``."""
+    phrases = log.words(path)
+    are_plain = all(re.fullmatch(r"[A-Za-z]+(?: [A-Za-z]+){,3}", phrase) for phrase in phrases)
+    return are_plain and 0 < 3 * len(phrases) < phrases.total()
+
+
 def _is_message(log: LogColumns, path: str) -> bool:
     """Whether a column may say what happened, in sentences or in a few words."""
     if (
@@ -213,7 +220,7 @@ def _views(
     """
     views = []
     for column, sentences in messages.items():
-        is_label = log.is_table and not _is_prose(log, column)
+        is_label = log.is_table and (not _is_prose(log, column) or _has_phrases(log, column))
         read = (is_label and subject.read_label) or subject.read
         templates = mine(sentences, read) if read else []
         says_more = any(

@@ -8,7 +8,7 @@ from itertools import accumulate
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, combine_codes, order_by, unique
+from tracekit.base.arrays import Bool, order_by
 from tracekit.base.immutable import immutable_value
 from tracekit.inputs.read.drafts.guesses import (
     DECISIONS,
@@ -36,7 +36,7 @@ from tracekit.inputs.read.drafts.log_columns import (
 )
 from tracekit.inputs.read.drafts.subjects.exchange import Exchange
 from tracekit.inputs.read.drafts.subjects.parties import INTERNAL
-from tracekit.inputs.read.drafts.subjects.raft_logs import WRITES, RaftLogs, command_in
+from tracekit.inputs.read.drafts.subjects.raft_logs import WRITES, RaftLogs, command_in, find_term
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.language.verbs import short_verbs
 
@@ -179,7 +179,7 @@ def raft(log: LogColumns) -> Fields | None:
     voting = log.meant("vote")
     groups = (path for path in log.ranked("raft.group") if len(log.examples(path)) > 1)
     group = log.take(next(groups, None))
-    stated_term = log.take(log.named("raft.term"))
+    stated_term = log.take(find_term(log))
     logs = RaftLogs(log, stated_term) if stated_term and log.is_table else None
     applied = _applied_commands(log, group)
     term = log.take(stated_term or (number(log) if role else None))
@@ -190,7 +190,7 @@ def raft(log: LogColumns) -> Fields | None:
     rows |= log.meant("follows") & log.present(term)
     rows |= voting & log.present(candidate)
     is_applied = log.meant(_applying(log))
-    if not term or not (rows.any() or log.named("raft.commit") or (logs and logs.has_entries)):
+    if not term or not (rows.any() or log.named("raft.commit") or (logs and logs.is_printed)):
         return Fields(applied, is_applied, ("smr.slot-agreement",)) if applied else None
 
     stated_roles = []
@@ -230,14 +230,17 @@ def raft(log: LogColumns) -> Fields | None:
         "smr.slot-agreement": applied,
         "raft.commit-index-monotonic": "raft.commit" in indexes,
     }
+    if logs and logs.commits_contradict:
+        doubt = "The commits name several entries for one index, but these are not compared."
+        question.append(f'unread."smr.command" = {inline(doubt)}')
     lines += question + log.line("raft.group", group) + applied
 
     events = (rows | is_applied) if rows.any() else log.present(term)
-    names = (
-        _event_names(log, logs.steps, has_applies=bool(applied)) if logs and logs.sources else None
-    )
     claimed = tuple(name for name in claims if claims[name])
-    return Fields(lines, events, claimed, names=names, run=logs.run_lines() if logs else ())
+    if not logs or not logs.is_printed:
+        return Fields(lines, events, claimed)
+    names = _event_names(log, logs.steps, has_applies=bool(applied))
+    return Fields(lines, events, claimed, names=names, run=logs.run_lines())
 
 
 def _event_names(log: LogColumns, steps: Sequence[str], *, has_applies: bool) -> dict[str, str]:
@@ -342,22 +345,9 @@ def _applied_commands(log: LogColumns, group: str | None) -> list[str]:
         command = command_in(log, rows, share=0.3)
     if not index or not command:
         return []
-    lines = []
-    if log.label and _commits_contradict(log, index, command):
-        question = "The commits name several commands for one index, but are not read as applied."
-        lines.append(f'unread."smr.command" = {inline(question)}')
-    lines += log.line("smr.index", log.take(index), when=when)
+    lines = log.line("smr.index", log.take(index), when=when)
     lines += log.line("smr.command", log.take(command), when=when)
     return lines + log.line("smr.machine", group)
-
-
-def _commits_contradict(log: LogColumns, index: str, command: str) -> bool:
-    """Whether a commit has another command than a row that commits or applies the same index."""
-    rows = log.meant("commit", "apply") & log.present(index) & log.present(command)
-    if _applying(log) == "commit" or not (rows & log.meant("commit")).any():
-        return False
-    indexes, commands = (log.table.column(path).codes[rows] for path in (index, command))
-    return len(unique(combine_codes(indexes, commands))) > len(unique(indexes))
 
 
 def _applying(log: LogColumns) -> str:

@@ -12,15 +12,16 @@ What does not fit these forms is left out, and `omissions.evidence` then keeps t
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any
+from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, order_by, unique
 from tracekit.inputs.parse.numbers import parse_integer
-from tracekit.inputs.read.drafts.guesses import has_word, is_named, words
+from tracekit.inputs.read.drafts.guesses import has_word, is_named, rank, words
 from tracekit.inputs.read.drafts.log_columns import PRINTED, LogColumns, Source
-from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.inputs.read.drafts.subjects.labels import is_request
+from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.tables.table import parse_embedded
 from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
@@ -36,6 +37,9 @@ class RaftLogs:
     ----------
     sources: by target.
     steps: the meanings of the rows that were understood.
+    is_printed: whether the checks must allow for steps that were not logged or not read.
+    commits_contradict: whether two rows commit different entries at one index. A commit is read
+        only for its index, so no check may see that.
     counts_from_zero: whether a real entry has the index 0.
     """
 
@@ -51,11 +55,8 @@ class RaftLogs:
             self._read_entries()
             self._read_truncations()
         self._read_commits()
-
-    @property
-    def has_entries(self) -> bool:
-        """Whether the table says what some log holds."""
-        return "raft.entry_terms" in self.sources
+        self.is_printed = bool(self.sources) or self._may_hide_restarts()
+        self.commits_contradict = self._commits_contradict()
 
     def _add(self, target: str, path: str, *steps: str) -> None:
         when = {MEANING: list(steps)} if steps else None
@@ -67,6 +68,8 @@ class RaftLogs:
         log = self.log
         for step in WRITES:
             rows = log.meant(step)
+            if self._read_batches(step, rows):
+                continue
             # A server that is not the leader gives a proposal no index.
             index = log.covering(rows, "raft.index", share=1 if step == "entry" else 0.3)
             if not index or self._may_be_batches(rows):
@@ -83,6 +86,22 @@ class RaftLogs:
             self.sources["raft.entry_terms"].append(terms | {"when": when})
             if command := command_in(log, rows):
                 self.sources["raft.entry_digests"].append({"list": [command], "when": when})
+
+    def _read_batches(self, step: str, rows: Bool) -> bool:
+        """Reads rows that list the entries which they store. Returns whether these do."""
+        log = self.log
+        path = log.covering(rows, "raft.log")
+        entries = _Entries.find(log, path, rows) if path else None
+        first = log.covering(rows, "raft.first")
+        if not entries or not (entries.indexes or first) or "[]" in log.labels(str(path), rows):
+            return False
+        self.steps.append(step)
+        self._add_lists(entries, step)
+        if first and not entries.indexes:
+            self._add("raft.log_from", first, step)
+        indexes = self._numbers(self.sources["raft.log_from"][-1]["column"])
+        self.counts_from_zero |= bool((indexes[rows] == 0).any())
+        return True
 
     def _may_be_batches(self, rows: Bool) -> bool:
         """Whether some rows list or count their entries."""
@@ -112,6 +131,27 @@ class RaftLogs:
         is_lower = np.maximum.accumulate(ranked) > ranked
         return bool((is_lower & (rows & (terms >= 0))[order]).any())
 
+    def _may_hide_restarts(self) -> bool:
+        """Whether an index jumps across a row without a meaning, which may be a restart."""
+        log = self.log
+        if not log.label:
+            return False
+        labels = log.table.column(UNFITTED)
+        order = order_by(self.process)
+        is_unknown = labels.among([label for label in labels.labels if not is_request(label)])
+        unknown_so_far = np.cumsum(is_unknown[order])
+
+        def steps_across(path: str | None, rows: Bool) -> Int64:
+            kept = (rows & log.present(path))[order]
+            is_own = np.diff(self.process[order][kept]) == 0
+            steps = np.diff(self._numbers(path or "")[order][kept])
+            return steps[is_own & (np.diff(unknown_so_far[kept]) > 0)]
+
+        applies = log.meant("apply")
+        applied = steps_across(log.covering(applies, "smr.index", "raft.index"), applies)
+        committed = steps_across(log.named("raft.commit"), ~log.meant("receive"))
+        return bool((applied != 1).any() or (committed < 0).any())
+
     def _read_truncations(self) -> None:
         """Reads an index as the first that is removed, or the last that is kept.
 
@@ -119,7 +159,7 @@ class RaftLogs:
         """
         log = self.log
         rows = log.meant("truncate")
-        path = log.covering(rows, "raft.removed", "raft.index")
+        path = log.covering(rows, "raft.first", "raft.index")
         if not path or "entry" not in self.steps:
             return
         index = self._numbers(path)
@@ -147,6 +187,20 @@ class RaftLogs:
             self.steps.append("commit")
             self._add("raft.commit", index, "commit")
 
+    def _commits_contradict(self) -> bool:
+        log = self.log
+        commits = log.meant("commit")
+        index = log.covering(commits, "raft.index")
+        if not index:
+            return False
+        for path in (command_in(log, commits), log.covering(commits, "raft.entry_term")):
+            rows = log.meant("commit", "apply") & log.present(index) & log.present(path)
+            indexes = log.table.column(index).codes[rows]
+            entries = combine_codes(indexes, log.table.column(path or "").codes[rows])
+            if len(unique(entries)) > len(unique(indexes)):
+                return True
+        return False
+
     def _numbers(self, path: str) -> Int64:
         column = self.log.table.column(path)
         numbers = [parse_integer(item) for item in column.items]
@@ -161,37 +215,17 @@ class RaftLogs:
         is_state = ~log.meant("send", "receive")
         for path in log.ranked("raft.log"):
             is_own = has_word(path, "log") or log.present(path)[is_state].all()
-            items = _items_of_lists(log, path)
-            if is_own and items and not self._may_be_compacted() and self._read_log(path, items):
+            entries = _Entries.find(log, path, is_state)
+            if is_own and entries and not self._may_be_compacted():
+                self._add_lists(entries)
+                self._start_logs(path, entries.terms, entries.indexes)
                 return True
         return False
 
-    def _read_log(self, path: str, items: list[Any]) -> bool:
-        log = self.log
-        if all(type(item) is int for item in items):
-            self.sources["raft.entry_terms"].append(log.source(path))
-            self._start_logs(path, items, [])
-            return True
-
-        if not all(isinstance(item, dict) for item in items):
-            return False
-        keys = [key for key in items[0] if all(key in item for item in items)]
-        term, index, command = (
-            next((key for key in keys if is_named(key, role)), None)
-            for role in ("raft.term", "raft.index", "smr.command")
-        )
-        if not term or any(
-            type(item[key]) is not int for item in items for key in (term, index) if key
-        ):
-            return False
-        self.sources["raft.entry_terms"].append(log.source(f"{path}[].{term}"))
-        if command and all(item[command] is not None for item in items):
-            self.sources["raft.entry_digests"].append(log.source(f"{path}[].{command}"))
-        if index:
-            self.sources["raft.log_from"].append({"column": f"{path}[0].{index}", "optional": True})
-        indexes = [item[index] for item in items] if index else []
-        self._start_logs(path, [item[term] for item in items], indexes)
-        return True
+    def _add_lists(self, entries: _Entries, *steps: str) -> None:
+        for target, path in entries.paths.items():
+            self._add(target, path, *steps)
+            self.sources[target][-1]["optional"] = True  # Every list may be empty.
 
     def _start_logs(self, path: str, terms: list[int], indexes: list[int]) -> None:
         """Logs start at 0 if they have a placeholder of term 0, or if a commit index is -1."""
@@ -205,25 +239,77 @@ class RaftLogs:
     def run_lines(self) -> list[str]:
         """Writes the lines of [run] with which the entries and commits are judged."""
         from_zero = [f'"{COUNTS_FROM_ZERO}" = true'] if self.counts_from_zero else []
-        return [PRINTED, *from_zero] if self.sources else []
+        return [PRINTED, *from_zero] if self.is_printed else []
 
     def _may_be_compacted(self) -> bool:
         log = self.log
         return any(has_word(text, "@compaction") for text in (*log.paths, *log.all_labels()))
 
 
+class _Entries(NamedTuple):
+    """A column with lists of terms, of entries, or of pairs of a term and a command.
+
+    paths: by target, the path into the lists.
+    terms, indexes: those of the items, as far as they have them.
+    """
+
+    paths: dict[str, str]
+    terms: list[int]
+    indexes: list[int]
+
+    @classmethod
+    def find(cls, log: LogColumns, path: str, rows: Bool) -> _Entries | None:
+        """Returns the entries in a column, if it has such lists in the given rows."""
+        cells = log.table.column(path).only(rows).without_unused().items
+        lists = [parse_embedded(cell, exact=False) for cell in cells]
+        items = [item for one in lists if isinstance(one, list) for item in one]
+        if not items or not all(isinstance(one, list) for one in lists):
+            return None
+        if all(type(item) is int for item in items):
+            return cls({"raft.entry_terms": path}, items, [])
+        if all(isinstance(item, list) and list(map(type, item)) == [int, str] for item in items):
+            paths = {"raft.entry_terms": f"{path}[][0]", "raft.entry_digests": f"{path}[][1]"}
+            return cls(paths, [term for term, _ in items], [])
+        if not all(isinstance(item, dict) for item in items):
+            return None
+
+        keys = [key for key in items[0] if all(item.get(key) is not None for item in items)]
+        numbers = [key for key in keys if all(type(item[key]) is int for item in items)]
+        term = next((key for key in numbers if is_named(key, "raft.term", "raft.entry_term")), None)
+        if not term:
+            return None
+        paths = {"raft.entry_terms": f"{path}[].{term}"}
+        if command := next((key for key in keys if is_named(key, "smr.command")), None):
+            paths["raft.entry_digests"] = f"{path}[].{command}"
+        indexes = []
+        if index := next((key for key in numbers if is_named(key, "raft.index")), None):
+            paths["raft.log_from"] = f"{path}[0].{index}"
+            indexes = [item[index] for item in items]
+        return cls(paths, [item[term] for item in items], indexes)
+
+
+def find_term(log: LogColumns) -> str | None:
+    """Returns the column with a server's own term. One that only messages have is not it."""
+    steps = log.present(MEANING) & ~log.meant("send", "receive")
+    if not log.label or not steps.any():
+        return log.named("raft.term")
+    compounds = [
+        path
+        for path in log.free()
+        if words(path)[-1:] == ["term"] and not has_word(path, "@of_entry @carried entry snapshot")
+    ]
+    paths = [*log.ranked("raft.term"), *compounds]
+    return next((path for path in paths if log.present(path)[steps].any()), log.named("raft.term"))
+
+
 def command_in(log: LogColumns, rows: Bool, share: float = 1) -> str | None:
-    """Returns the column with the commands of some rows. An object counts as a whole."""
-    for path in log.free():
-        parent = path.rpartition(".")[0]
-        if parent and has_word(parent, "command cmd") and log.present(parent)[rows].mean() >= share:
-            return parent
-    return log.covering(rows, "smr.command", share=share)
+    """Returns the column with the commands of some rows. An object counts as a whole.
 
-
-def _items_of_lists(log: LogColumns, path: str) -> list[Any]:
-    """Returns the items in a column's distinct lists, or none unless all its values are lists."""
-    lists = [parse_embedded(item, exact=False) for item in log.table.column(path).items]
-    if not all(isinstance(one, list) for one in lists):
-        return []
-    return [item for one in lists for item in one]
+    A command such as ``SET x 1`` looks like prose, so the column need not be free.
+    """
+    parents = {path.rpartition(".")[0] for path in log.paths}
+    objects = sorted(parent for parent in parents if words(parent)[-1:] in (["command"], ["cmd"]))
+    ranks = {path: rank(path, "smr.command") for path in log.paths if path not in parents}
+    named = sorted((at, path) for path, at in ranks.items() if at is not None and path != log.label)
+    paths = [*objects, *(path for _, path in named)]
+    return next((path for path in paths if log.present(path)[rows].mean() >= share), None)
