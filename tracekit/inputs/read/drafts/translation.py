@@ -141,7 +141,8 @@ def _choose_verb(origins: Mapping[str, Origin]) -> tuple[str, Verb]:
     implied = implied_names()
 
     def stated(verb: Verb) -> dict[str, str]:
-        return {target: value for target, value in verb.constants.items() if value not in implied}
+        constants = verb.constants.items()
+        return {target: value for target, value in constants if str(value) not in implied}
 
     def fits(verb: Verb) -> bool:
         given = {field for field, target in verb.fields.items() if target in origins}

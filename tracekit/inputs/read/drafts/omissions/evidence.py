@@ -102,7 +102,8 @@ def _unread_rows(
     is_read = _has(log, parts, (evidence.field, *evidence.others))
     is_any_read = _has(log, parts, (evidence.field,)).any()
     is_message = _find_messages(log, parts)
-    for path in parts[0].log.label_columns():
+    commands = {*parts[0].paths("smr.command"), *parts[0].paths("raft.entry_digests")}
+    for path in (path for path in parts[0].log.label_columns() if path not in commands):
         for label in log.words(path):
             rows = log.table.column(path).among([label])
             step = step_of(label, "raft")

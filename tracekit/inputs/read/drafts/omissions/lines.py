@@ -25,7 +25,7 @@ from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named, list
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns
 from tracekit.inputs.read.drafts.omissions.evidence import find_unread
 from tracekit.inputs.read.drafts.parts import Part
-from tracekit.inputs.read.drafts.subjects.labels import UNDER_WAY
+from tracekit.inputs.read.drafts.subjects.labels import DROP, UNDER_WAY
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.trace.columns import matching, numbers_of
 
@@ -317,7 +317,7 @@ class Omissions:
         """
         rows = self._has("commit.txn") & ~self._has("commit.vote", "commit.decision")
         is_undecided = self._matching(rows, _any_word("@undecided"))
-        is_undecided |= self._meant(UNDER_WAY, "send", "receive")
+        is_undecided |= self._meant(UNDER_WAY, DROP, "send", "receive")
         is_under_way = is_undecided & ~self._matching(rows, _any_word("@hedges"))
         return rows & ~is_under_way
 

@@ -14,6 +14,8 @@ from tracekit.inputs.read.drafts.guesses import CALLS, KINDS, RAFT_EVENTS, has_w
 from tracekit.inputs.read.drafts.prose import messages, protocols
 from tracekit.inputs.read.drafts.prose.sentences import Reading, Sentence, tokenize
 
+DROP = "drop"
+"""The meaning of a row about a message that the network lost."""
 UNDER_WAY = "under way"
 """The meaning of a step of a transaction that is neither a vote nor a decision."""
 
@@ -26,7 +28,7 @@ def step_of(label: str, subject: str) -> str | None:
 
 def act_of(label: str) -> str | None:
     """Returns whether a label is that of a send or a receive. Its first such word decides."""
-    if has_word(label, "@hedges drop\\w* lost"):
+    if has_word(label, "@hedges @dropped"):
         return None
     acts = WORDS["verbs"]["message"]
     named = (act for word in split_words(label) for act in acts if has_word(word, acts[act]))
@@ -82,7 +84,7 @@ def snapshot(s: Sentence) -> Reading | None:
 
 
 def _message(s: Sentence) -> Reading | None:
-    act = act_of(s.text) or _direction(s.text)
+    act = DROP if has_word(s.text, "@dropped") else act_of(s.text) or _direction(s.text)
     return Reading(act, 0) if act else None
 
 

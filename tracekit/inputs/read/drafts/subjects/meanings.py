@@ -224,7 +224,8 @@ def _views(
         read = (is_label and subject.read_label) or subject.read
         templates = mine(sentences, read) if read else []
         says_more = any(
-            template.meaning not in (SEND, RECEIVE, labels.UNDER_WAY) for template in templates
+            template.meaning not in (SEND, RECEIVE, labels.DROP, labels.UNDER_WAY)
+            for template in templates
         )
         # Markers may have their name in another column.
         is_enough = says_more or read in (subject.read, labels.snapshot)

@@ -35,6 +35,7 @@ from tracekit.inputs.read.drafts.log_columns import (
     inline,
 )
 from tracekit.inputs.read.drafts.subjects.exchange import Exchange
+from tracekit.inputs.read.drafts.subjects.labels import DROP
 from tracekit.inputs.read.drafts.subjects.parties import INTERNAL
 from tracekit.inputs.read.drafts.subjects.raft_logs import WRITES, RaftLogs, command_in, find_term
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
@@ -205,7 +206,7 @@ def raft(log: LogColumns) -> Fields | None:
     )
     lines += assignment("raft.role", stated_roles)
     # A receive without its server's role may have the fields of the message.
-    heard = ["receive"] if (log.meant("receive") & ~log.present(role)).any() else []
+    heard = [one for one in ("receive", DROP) if (log.meant(one) & ~log.present(role)).any()]
     own = {MEANING: heard} if heard else None
     lines += _term_line(log, term, rows, [*heard, *lagging], is_state=bool(role or vote))
     if vote:
@@ -225,7 +226,7 @@ def raft(log: LogColumns) -> Fields | None:
     question = [] if role else _ask_for_victory(log)
     claims = {
         "raft.election-safety": role or stated_roles or log.meant("follows").any(),
-        "raft.one-vote-per-term": vote or candidate,
+        "raft.one-vote-per-term": vote or candidate or "raft.vote" in indexes,
         "raft.term-monotonic": not question or log.meant("term", "restart").any(),
         "smr.slot-agreement": applied,
         "raft.commit-index-monotonic": "raft.commit" in indexes,
@@ -409,7 +410,7 @@ def commit(log: LogColumns) -> Fields | None:
         decided.append(log.source(decision, pattern=pattern, values=known))
     if vote and votes and all(votes.values()):
         voted.append(log.source(vote, values=votes))
-    rows = log.present(MEANING) & ~log.meant("send", "receive")
+    rows = log.present(MEANING) & ~log.meant("send", "receive", DROP)
     rows |= log.present(decision) | log.present(vote)
     txn = log.take(log.named("commit.txn"))
     if not txn and log.is_table and log.named("raft.term"):

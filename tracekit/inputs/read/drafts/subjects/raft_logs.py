@@ -20,7 +20,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, order_by, unique
 from tracekit.inputs.parse.numbers import parse_integer
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, rank, words
 from tracekit.inputs.read.drafts.log_columns import PRINTED, LogColumns, Source
-from tracekit.inputs.read.drafts.subjects.labels import is_request
+from tracekit.inputs.read.drafts.subjects.labels import DROP, is_request
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.tables.table import parse_embedded
 from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
@@ -55,6 +55,7 @@ class RaftLogs:
             self._read_entries()
             self._read_truncations()
         self._read_commits()
+        self._read_granted_votes()
         self.is_printed = bool(self.sources) or self._may_hide_restarts()
         self.commits_contradict = self._commits_contradict()
 
@@ -187,6 +188,20 @@ class RaftLogs:
             self.steps.append("commit")
             self._add("raft.commit", index, "commit")
 
+    def _read_granted_votes(self) -> None:
+        """Takes the votes from the responses that grant them, if no other row has any."""
+        log = self.log
+        has_pre_votes = any(has_word(label, "@trial") for label in log.all_labels())
+        if log.named("raft.vote") or log.meant("vote").any() or has_pre_votes:
+            return
+        for flag in (path for path in log.free() if words(path)[-1:] == ["granted"]):
+            yes = [word for word in log.words(flag) if word.lower() in ("true", "1")]
+            rows = log.meant("send") & log.table.column(flag).among(yes)
+            if candidate := log.covering(rows, "to", "peer"):
+                when = {MEANING: ["send"], flag: yes}
+                self.sources["raft.vote"].append(log.source(candidate, when=when))
+                return
+
     def _commits_contradict(self) -> bool:
         log = self.log
         commits = log.meant("commit")
@@ -212,7 +227,7 @@ class RaftLogs:
     def _read_whole_logs(self) -> bool:
         """Reads a list of terms or of entries. Returns whether the table has one."""
         log = self.log
-        is_state = ~log.meant("send", "receive")
+        is_state = ~log.meant("send", "receive", DROP)
         for path in log.ranked("raft.log"):
             is_own = has_word(path, "log") or log.present(path)[is_state].all()
             entries = _Entries.find(log, path, is_state)
@@ -290,7 +305,7 @@ class _Entries(NamedTuple):
 
 def find_term(log: LogColumns) -> str | None:
     """Returns the column with a server's own term. One that only messages have is not it."""
-    steps = log.present(MEANING) & ~log.meant("send", "receive")
+    steps = log.present(MEANING) & ~log.meant("send", "receive", DROP)
     if not log.label or not steps.any():
         return log.named("raft.term")
     compounds = [
