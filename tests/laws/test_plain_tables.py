@@ -28,13 +28,21 @@ from tests.laws.test_proofs import (
 )
 
 CONTAINERS = (as_parquet, as_csv, as_json_lines)
-MAY_BE_UNKNOWN = {
-    # Nothing shows that a node makes one call at a time, or how long a call takes.
-    ("causal", "calls", VIOLATED),
-    ("eventual", "calls", VIOLATED),
+DECIDED = {
+    PASSED: {
+        "raft": SUBJECTS["raft"].views,
+        "clocks": ["lamport-all", "lamport-messages", "lamport-stamps", "lamport-receipts"],
+        "snapshots": ["cut", "all"],
+        "causal": ["calls"],
+        "eventual": ["calls", "states"],
+    },
+    VIOLATED: {
+        "raft": ["elections", "proposals", "applied", "whole-logs", "all"],
+        "snapshots": ["cut"],
+        "eventual": ["states"],
+    },
 }
-
-pytestmark = pytest.mark.slow
+"""By verdict and subject, the views that leave a draft no doubt."""
 
 
 def choose_run(name, view_name, number, truth):
@@ -61,16 +69,17 @@ def exit_code(rows, options, folder, number):
         return UNKNOWN  # The table is shown.
 
 
+@pytest.mark.sweep(slow=80)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("truth", [PASSED, VIOLATED])
 @pytest.mark.parametrize("number", range(4))
 def test_a_guess_gives_no_wrong_verdict(name, view_name, truth, number, tmp_path):
     rows, options = choose_run(name, view_name, number, truth)
     got = exit_code(rows, options, tmp_path, number)
-    open("/tmp/law.txt", "a").write(f"{name} {view_name} {truth} {number} {got}\n")
-    assert got in (truth, UNKNOWN)
+    assert got in ((truth,) if view_name in DECIDED[truth].get(name, ()) else (truth, UNKNOWN))
 
 
+@pytest.mark.sweep(slow=40)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("truth", [PASSED, VIOLATED])
 @pytest.mark.parametrize("number", range(2))

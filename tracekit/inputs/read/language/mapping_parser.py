@@ -182,7 +182,7 @@ def _parse_tables(file: MappingText, raw: dict[str, Any]) -> MappingFile:
         calls = _without_marks(calls)
 
     declared = Run.from_json(json.dumps(run), f"{file.path}, [run]")
-    declared = replace(declared, unsure=tuple(run["unsure"]))
+    declared = replace(declared, unsure=tuple(run["unsure"]), unread=tuple(run["unread"]))
     is_draft = bool(file.flag("drafted", raw))
     # The drafts of earlier releases did not claim the defaults.
     if is_draft and declared.claims and DEFAULTS not in declared.claims:
@@ -423,8 +423,11 @@ def _pop_questions(
                 ]
             else:
                 question = f"{title_of(file.path)} ({sort}.{target}): {entry}"
-                evidence = [target] if sort == "unread" and target in NEEDLESS_FOR else []
-                questions.append(_about_table(question, table, evidence))
+                if sort == "unsure":
+                    question = _about_table(question, table)
+                elif target in NEEDLESS_FOR:  # It blocks every pass, unless a check is named.
+                    question = about_subjects(question, (ANY_FIELD, target))
+                questions.append(question)
     return questions
 
 
@@ -462,17 +465,14 @@ def _require(file: MappingText, table: dict[str, Any], name: str, *required: str
             )
 
 
-def _about_table(question: str, table: Mapping[str, Any], evidence: Sequence[str]) -> str:
-    """A question about some of the rows concerns only the checks that read their fields.
-
-    evidence: the field that it says is unread, if some checks can do without that.
-    """
+def _about_table(question: str, table: Mapping[str, Any]) -> str:
+    """A question about some of the rows concerns only the checks that read their fields."""
     if not selects_rows(table):
-        return about_subjects(question, [ANY_FIELD, *evidence]) if evidence else question
+        return question
     subjects = {
         target.partition(".")[0] for target in table if "." in target or target in CORE_SUBJECTS
     }
-    return about_subjects(question, subjects and {*subjects, *evidence})
+    return about_subjects(question, subjects)
 
 
 def _almost_key(name: str, missing: Sequence[str]) -> str | None:

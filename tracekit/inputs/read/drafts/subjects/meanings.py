@@ -16,6 +16,7 @@ from tracekit.base.words import clean, count
 from tracekit.inputs.read.drafts.guesses import (
     CLOCK,
     RAFT_EVENTS,
+    ROLES,
     any_of,
     has_word,
     is_named,
@@ -221,7 +222,8 @@ def _views(
     views = []
     for column, sentences in messages.items():
         is_label = log.is_table and (not _is_prose(log, column) or _has_phrases(log, column))
-        read = (is_label and subject.read_label) or subject.read
+        has_only_roles = all(label.lower() in ROLES for label in log.words(column))
+        read = (is_label and not has_only_roles and subject.read_label) or subject.read
         templates = mine(sentences, read) if read else []
         says_more = any(
             template.meaning not in (SEND, RECEIVE, labels.DROP, labels.UNDER_WAY)

@@ -95,6 +95,8 @@ def _is_spread_over_steps(cells: Strings, target: str, of: Columns) -> bool:
     decides = [one and "decides" for one in of["commit.decision"]]
     repeats = _groups(rows, of["process"], of[target], decides, *steps)
     is_own = all(_count(cells, own) == 1 for own in _groups(rows, of["process"]))
-    # A replica that has restarted applies the same commands again.
+    # A replica that has restarted applies its commands again, and a faulty one a few others.
     differing = of["smr.command"] if target == "smr.index" else cells
-    return not is_own and all(_count(differing, own) == 1 for own in repeats)
+    clashes = sum(_count(differing, own) > 1 for own in repeats)
+    tolerated = OFTEN * len(repeats) if target == "smr.index" else 0
+    return not is_own and clashes <= tolerated

@@ -230,12 +230,20 @@ class RaftLogs:
         is_state = ~log.meant("send", "receive", DROP)
         for path in log.ranked("raft.log"):
             is_own = has_word(path, "log") or log.present(path)[is_state].all()
-            entries = _Entries.find(log, path, is_state)
-            if is_own and entries and not self._may_be_compacted():
+            entries = _Entries.find(log, path, log.present(path))
+            if is_own and entries and self._are_terms(entries) and not self._may_be_compacted():
                 self._add_lists(entries)
                 self._start_logs(path, entries.terms, entries.indexes)
                 return True
         return False
+
+    def _are_terms(self, entries: _Entries) -> bool:
+        """Bare numbers may be commands or indexes. Terms never exceed their server's own."""
+        lists = self.log.table.column(entries.paths["raft.entry_terms"])
+        numbers = (parse_embedded(cell, exact=False) for cell in lists.items)
+        highest = [max(one, default=0) if isinstance(one, list) else 0 for one in numbers]
+        own = self._numbers(self.term)
+        return bool(((np.array([*highest, 0])[lists.codes] <= own) | (own < 0)).all())
 
     def _add_lists(self, entries: _Entries, *steps: str) -> None:
         for target, path in entries.paths.items():
@@ -311,7 +319,8 @@ def find_term(log: LogColumns) -> str | None:
     compounds = [
         path
         for path in log.free()
-        if words(path)[-1:] == ["term"] and not has_word(path, "@of_entry @carried entry snapshot")
+        if words(path)[-1:] == ["term"]
+        and not has_word(path, "@of_entry @carried @envelope entry snapshot")
     ]
     paths = [*log.ranked("raft.term"), *compounds]
     return next((path for path in paths if log.present(path)[steps].any()), log.named("raft.term"))
