@@ -109,7 +109,9 @@ def _unread_rows(
             step = step_of(label, "raft")
             has_sign = has_word(label, WORDS["evidence"][evidence.field])
             if evidence.field == "raft.entry_terms":
-                has_sign = step not in ("commit", "apply") and (has_sign or _has_entry(log, rows))
+                # A message about entries need not show any.
+                has_sign = _has_entry(log, rows) or (has_sign and not act_of(label))
+                has_sign &= step not in ("commit", "apply")
             if not has_sign or is_request(label):
                 continue
             # A message only repeats the steps, if those are read. So does a refused proposal.

@@ -145,8 +145,9 @@ class RaftLogs:
         def steps_across(path: str | None, rows: Bool) -> Int64:
             kept = (rows & log.present(path))[order]
             is_own = np.diff(self.process[order][kept]) == 0
-            steps = np.diff(self._numbers(path or "")[order][kept])
-            return steps[is_own & (np.diff(unknown_so_far[kept]) > 0)]
+            steps: Int64 = np.diff(self._numbers(path or "")[order][kept])
+            is_across: Bool = is_own & (np.diff(unknown_so_far[kept]) > 0)
+            return steps[is_across]
 
         applies = log.meant("apply")
         applied = steps_across(log.covering(applies, "smr.index", "raft.index"), applies)

@@ -73,10 +73,10 @@ class Surroundings:
         log = self.log
         column = log.table.column(path)
         rows = column.among([label])
-        calls = column.among([one for one in log.words(path) if meaning(one, CALLS) == "read"])
+        reads = column.among([one for one in log.words(path) if meaning(one, CALLS) == "read"])
         peer = log.covering(rows, "to", "from", "peer")
-        is_own = bool(peer) and calls.any() and not log.present(peer)[calls].any()
-        return is_own and bool(log.covering(rows, "argument"))
+        is_own = peer and reads.any() and not log.present(peer)[reads].any()
+        return bool(is_own and log.covering(rows, "argument"))
 
     def _labels(self, *wanted: str) -> list[str]:
         return [label for label, known in self.meanings.items() if known in wanted]
