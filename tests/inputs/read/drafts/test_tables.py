@@ -141,6 +141,20 @@ def test_a_proposal_may_be_followed_by_its_own_entry():
     assert exit_code(f"node,event,term,index,command / {rows} / n1,commit,1,1,") == 0
 
 
+def test_a_rejected_entry_is_not_taken_for_a_stored_one():
+    rows = "n1,become_leader,1,,, / n1,append,1,1,a,true / n2,append,1,1,b,{}"
+    assert exit_code(f"node,event,term,index,command,success / {rows.format('true')}") == 1
+    assert exit_code(f"node,event,term,index,command,success / {rows.format('false')}") == 3
+
+
+def test_commands_are_compared_although_a_no_op_has_none():
+    rows = (
+        "n1,become_leader,1,, / n1,append,1,1, / n1,append,1,2,a / n2,append,1,1, / n2,append,1,2,"
+    )
+    assert exit_code(f"node,event,term,index,command / {rows}a") == 0
+    assert exit_code(f"node,event,term,index,command / {rows}b") == 1
+
+
 @pytest.mark.parametrize(("between", "code"), [("revived", 0), ("heartbeat", 1)])
 def test_an_unknown_row_may_be_the_restart_that_explains_a_replay(between, code):
     applies = "n1,apply,1,1,a / n1,apply,1,2,b"
@@ -185,6 +199,13 @@ def test_a_faulty_clock_is_found_beside_a_correct_store():
     rows = "a,write,x,1,,1 / a,write,x,2,,2 / a,send,,,m,3 / b,recv,,,m,1 / b,read,x,2,,2"
     result = tracekit.analyze(save(f"node,op,key,value,msg_id,lamport / {rows}"), expect="causal")
     assert [check.check for check in result.checks if check.violations] == ["clock.lamport"]
+
+
+def test_states_that_are_not_read_block_a_pass():
+    rows = "0,a,write,x,1, / 30,a,read,x,1, / 30,b,read,x,1,"
+    table = f"time_s,node,event,key,value,blob / {rows}"
+    assert exit_code(table, expect="eventual", settle="5s") == 0
+    assert exit_code(f"{table} / 31,b,state,,,x:2", expect="eventual", settle="5s") == 3
 
 
 def test_a_session_is_no_lock_if_a_store_is_expected():

@@ -28,6 +28,7 @@ from tracekit.inputs.read.drafts.guesses import (
     is_since_1970,
     looks_like_raft,
     meaning,
+    outcome_of,
     plain_numbers,
     rank,
     unit_of,
@@ -270,6 +271,19 @@ class LogColumns:
                 best = path
                 most = (number, len(there) > 1)
         return best
+
+    def refusals(self, rows: Bool) -> dict[str, list[str]] | None:
+        """Finds the values in free columns that say that a row's event did not happen."""
+        refusals = {}
+        for path in self.free():
+            if is_named(path, "outcome") or has_word(path, "@granted"):
+                texts = sorted(self.labels(path, rows))
+                refusals[path] = [
+                    text
+                    for text in texts
+                    if outcome_of(text) in ("fail", "info") or text.lower() == "no"
+                ]
+        return {path: texts for path, texts in refusals.items() if texts} or None
 
     def take(self, path: PathT) -> PathT:
         """Marks a column as having a meaning, and returns it."""

@@ -23,7 +23,6 @@ from tracekit.inputs.read.drafts.guesses import (
     is_named,
     listed,
     meaning,
-    outcome_of,
     words,
 )
 from tracekit.inputs.read.drafts.log_columns import (
@@ -75,20 +74,6 @@ def _meanings(log: LogColumns, *wanted: str) -> list[Source]:
     return [{"column": MEANING, "pattern": f"^({'|'.join(wanted)})$"}]
 
 
-def _refusals(log: LogColumns, rows: Bool) -> dict[str, list[str]] | None:
-    """Finds the values in other columns that say that a row's event did not happen."""
-    paths = [path for path in log.free() if is_named(path, "outcome") or has_word(path, "@granted")]
-    by_column = {
-        path: sorted(
-            t
-            for t in log.labels(path, rows)
-            if outcome_of(t) in ("fail", "info") or t.lower() == "no"
-        )
-        for path in paths
-    }
-    return {path: texts for path, texts in by_column.items() if texts} or None
-
-
 def partitions(log: LogColumns) -> Fields | None:
     """Maps appends, deliveries and assignments of partitions, if the log has offsets for them."""
     rows = log.present(MEANING)
@@ -106,7 +91,7 @@ def partitions(log: LogColumns) -> Fields | None:
         if topics > 1 or (topics == 1 and has_dashes):
             names.insert(0, {"column": f"{{{topic}}}-{{{partition}}}", "optional": True})
 
-    lines = log.line("name", MEANING, unless=_refusals(log, rows))
+    lines = log.line("name", MEANING, unless=log.refusals(rows))
     lines += assignment("partition.name", names)
     lines += log.line("partition.offset", offset)
 
@@ -181,7 +166,7 @@ def raft(log: LogColumns) -> Fields | None:
     groups = (path for path in log.ranked("raft.group") if len(log.examples(path)) > 1)
     group = log.take(next(groups, None))
     stated_term = log.take(find_term(log))
-    logs = RaftLogs(log, stated_term) if stated_term and log.is_table else None
+    logs = RaftLogs(log, stated_term, group) if stated_term and log.is_table else None
     applied = _applied_commands(log, group)
     term = log.take(stated_term or (number(log) if role else None))
     vote = log.take(log.named("raft.vote"))
@@ -211,9 +196,7 @@ def raft(log: LogColumns) -> Fields | None:
     lines += _term_line(log, term, rows, [*heard, *lagging], is_state=bool(role or vote))
     if vote:
         lines += log.line("raft.vote", vote, **spelling_options(log, "raft.vote", vote), unless=own)
-    lines += log.line(
-        "raft.vote", candidate, when={MEANING: ["vote"]}, unless=_refusals(log, voting)
-    )
+    lines += log.line("raft.vote", candidate, when={MEANING: ["vote"]}, unless=log.refusals(voting))
 
     indexes = dict(logs.sources) if logs else {}
     for target in ("raft.commit", "raft.last_index", "raft.last_term"):
@@ -343,7 +326,7 @@ def _applied_commands(log: LogColumns, group: str | None) -> list[str]:
     index, command = (log.covering(rows, role, share=0.3) for role in ("smr.index", "smr.command"))
     if log.label and rows.any():
         index = index or log.covering(rows, "raft.index", share=0.3)
-        command = command_in(log, rows, share=0.3)
+        command = command_in(log, rows)
     if not index or not command:
         return []
     lines = log.line("smr.index", log.take(index), when=when)
@@ -488,7 +471,7 @@ def lock(log: LogColumns) -> Fields | None:
     """Maps grants and releases, as events of the process that decides them."""
     rows = log.present(MEANING)
     grants = log.meant("lock.grant")
-    refusals = _refusals(log, rows)
+    refusals = log.refusals(rows)
     for path, texts in (refusals or {}).items():
         grants &= ~log.table.column(path).among(texts)
 

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, order_by, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by, unique
 from tracekit.inputs.parse.numbers import parse_integer
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, rank, words
 from tracekit.inputs.read.drafts.log_columns import PRINTED, LogColumns, Source
@@ -26,6 +26,8 @@ from tracekit.inputs.read.tables.table import parse_embedded
 from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
 WRITES = ("propose", "entry")
+SOME = 0.3
+"""The share of rows that must have a column, if others may lack it as no-ops lack a command."""
 NO_NUMBER = -2
 """Stands for a missing number. An empty log's commit index may be -1."""
 
@@ -36,6 +38,7 @@ class RaftLogs:
     Attributes
     ----------
     sources: by target.
+    process: by row, a number for its server in its group.
     steps: the meanings of the rows that were understood.
     is_printed: whether the checks must allow for steps that were not logged or not read.
     commits_contradict: whether two rows commit different entries at one index. A commit is read
@@ -43,16 +46,20 @@ class RaftLogs:
     counts_from_zero: whether a real entry has the index 0.
     """
 
-    def __init__(self, log: LogColumns, term: str) -> None:
+    def __init__(self, log: LogColumns, term: str, group: str | None) -> None:
         self.log = log
         self.term = term
         self.sources = defaultdict[str, list[Source]](list)
         self.steps: list[str] = []
         self.counts_from_zero = False
         who = log.actor(~log.present(None), "process")[0]
-        self.process = log.table.column(who).codes
-        if not self._read_whole_logs():
-            self._read_entries()
+        owners = (log.table.column(path or "").codes + 1 for path in (who, group))
+        self.process = factorize(combine_codes(*owners))[1]
+        has_log = log.present(self._read_whole_logs())
+        for step in WRITES:
+            if not has_log[log.meant(step)].any():
+                self._read_entries(step)
+        if not has_log[log.meant("truncate")].any():
             self._read_truncations()
         self._read_commits()
         self._read_granted_votes()
@@ -65,28 +72,29 @@ class RaftLogs:
 
     # A row for each step
 
-    def _read_entries(self) -> None:
+    def _read_entries(self, step: str) -> None:
         log = self.log
-        for step in WRITES:
-            rows = log.meant(step)
-            if self._read_batches(step, rows):
-                continue
-            # A server that is not the leader gives a proposal no index.
-            index = log.covering(rows, "raft.index", share=1 if step == "entry" else 0.3)
-            if not index or self._may_be_batches(rows):
-                continue
-            self.steps.append(step)
-            self._add("raft.log_from", index, step)
-
-            when = {MEANING: [step], index: ["*"]}
+        rows = log.meant(step)
+        # A server that is not the leader gives a proposal no index.
+        index = log.covering(rows, "raft.index", share=1 if step == "entry" else SOME)
+        if index:
             rows &= log.present(index)
-            term = self._entry_term(step, rows)
-            is_real = self._numbers(term or self.term) != 0
-            self.counts_from_zero |= bool((rows & is_real & (self._numbers(index) == 0)).any())
-            terms: Source = {"list": [term]} if term else {"constant": [-1]}
-            self.sources["raft.entry_terms"].append(terms | {"when": when})
-            if command := command_in(log, rows):
-                self.sources["raft.entry_digests"].append({"list": [command], "when": when})
+        if not rows.any() or self._may_have_failed(rows) or self._read_batches(step, rows):
+            return
+        if not index or self._may_be_batches(rows):
+            return
+        self.steps.append(step)
+        self._add("raft.log_from", index, step)
+
+        term = self._entry_term(step, rows)
+        is_real = self._numbers(term or self.term) != 0
+        self.counts_from_zero |= bool((rows & is_real & (self._numbers(index) == 0)).any())
+
+        when = {MEANING: [step], index: ["*"]}
+        terms: Source = {"list": [term]} if term else {"constant": [-1]}
+        self.sources["raft.entry_terms"].append(terms | {"when": when})
+        if command := command_in(log, rows):
+            self.sources["raft.entry_digests"].append({"list": [command], "when": when})
 
     def _read_batches(self, step: str, rows: Bool) -> bool:
         """Reads rows that list the entries which they store. Returns whether these do."""
@@ -103,6 +111,16 @@ class RaftLogs:
         indexes = self._numbers(self.sources["raft.log_from"][-1]["column"])
         self.counts_from_zero |= bool((indexes[rows] == 0).any())
         return True
+
+    def _may_have_failed(self, rows: Bool) -> bool:
+        """Whether a column such as `success` says that some of these steps did not happen."""
+        log = self.log
+        cells = (
+            {text.lower() for text in log.labels(path, rows)}
+            for path in log.free()
+            if log.words(path)
+        )
+        return bool(log.refusals(rows)) or any({"true", "false"} <= some for some in cells)
 
     def _may_be_batches(self, rows: Bool) -> bool:
         """Whether some rows list or count their entries."""
@@ -225,8 +243,8 @@ class RaftLogs:
 
     # A column with the whole log
 
-    def _read_whole_logs(self) -> bool:
-        """Reads a list of terms or of entries. Returns whether the table has one."""
+    def _read_whole_logs(self) -> str | None:
+        """Reads a list of terms or of entries. Returns its column, if the table has one."""
         log = self.log
         is_state = ~log.meant("send", "receive", DROP)
         for path in log.ranked("raft.log"):
@@ -235,8 +253,8 @@ class RaftLogs:
             if is_own and entries and self._are_terms(entries) and not self._may_be_compacted():
                 self._add_lists(entries)
                 self._start_logs(path, entries.terms, entries.indexes)
-                return True
-        return False
+                return path
+        return None
 
     def _are_terms(self, entries: _Entries) -> bool:
         """Bare numbers may be commands or indexes. Terms never exceed their server's own."""
@@ -297,7 +315,7 @@ class _Entries(NamedTuple):
         if not all(isinstance(item, dict) for item in items):
             return None
 
-        keys = [key for key in items[0] if all(item.get(key) is not None for item in items)]
+        keys = [key for key in items[0] if all(key in item for item in items)]
         numbers = [key for key in keys if all(type(item[key]) is int for item in items)]
         term = next((key for key in numbers if is_named(key, "raft.term", "raft.entry_term")), None)
         if not term:
@@ -327,7 +345,7 @@ def find_term(log: LogColumns) -> str | None:
     return next((path for path in paths if log.present(path)[steps].any()), log.named("raft.term"))
 
 
-def command_in(log: LogColumns, rows: Bool, share: float = 1) -> str | None:
+def command_in(log: LogColumns, rows: Bool) -> str | None:
     """Returns the column with the commands of some rows. An object counts as a whole.
 
     A command such as ``SET x 1`` looks like prose, so the column need not be free.
@@ -337,4 +355,4 @@ def command_in(log: LogColumns, rows: Bool, share: float = 1) -> str | None:
     ranks = {path: rank(path, "smr.command") for path in log.paths if path not in parents}
     named = sorted((at, path) for path, at in ranks.items() if at is not None and path != log.label)
     paths = [*objects, *(path for _, path in named)]
-    return next((path for path in paths if log.present(path)[rows].mean() >= share), None)
+    return next((path for path in paths if log.present(path)[rows].mean() >= SOME), None)

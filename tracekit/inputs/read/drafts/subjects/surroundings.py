@@ -18,7 +18,7 @@ from functools import cached_property
 
 from tracekit.base.arrays import Bool
 from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_logical_clock, is_named, meaning
-from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Tables, assignment
+from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Tables, assignment, inline
 from tracekit.inputs.read.drafts.subjects.exchange import BESIDE, Exchange
 from tracekit.inputs.read.drafts.subjects.labels import act_of, step_of
 from tracekit.inputs.read.drafts.subjects.parties import INTERNAL, RECEIVE, SEND, Kinds
@@ -131,6 +131,9 @@ class Surroundings:
             lines += exchange.kind_lines() + exchange.message_lines()
         lines += log.time("time_ns", time)
         lines += self._state_lines() or log.line("name", self.label)
+        if self._labels(STATE) and not self.has_states:
+            question = "The table seems to have the states of replicas, but they are not read."
+            lines.append(f'unread."replica.value" = {inline(question)}')
         if merges := self._labels(MERGE):
             lines += log.line("key", log.named("key"), when={self.label: merges})
         return Tables("one line per message or other event", [*lines, *self.clock_lines()])
