@@ -94,7 +94,8 @@ class RaftLogs:
         terms: Source = {"list": [term]} if term else {"constant": [-1]}
         self.sources["raft.entry_terms"].append(terms | {"when": when})
         if command := command_in(log, rows):
-            self.sources["raft.entry_digests"].append({"list": [command], "when": when})
+            no_ops: Source = {} if log.present(command)[rows].all() else {"absent": []}
+            self.sources["raft.entry_digests"].append({"list": [command], "when": when, **no_ops})
 
     def _read_batches(self, step: str, rows: Bool) -> bool:
         """Reads rows that list the entries which they store. Returns whether these do."""
