@@ -16,8 +16,7 @@ from tests.laws.plain_tables import (
     with_messages,
     with_unrelated_columns,
 )
-from tests.laws.proofs.views import Layout
-from tests.laws.test_proofs import (
+from tests.laws.proofs.runs import (
     PASSED,
     SUBJECTS,
     UNKNOWN,
@@ -26,6 +25,7 @@ from tests.laws.test_proofs import (
     find_proven_run,
     record,
 )
+from tests.laws.proofs.views import Layout
 
 CONTAINERS = (as_parquet, as_csv, as_json_lines)
 DECIDED = {
