@@ -96,3 +96,26 @@ def test_logging_more_or_respelling_loses_no_verdict(name, view_name, truth, num
         tables["everything"] = respelled(with_unrelated_columns(with_clocks(with_messages(rows))))
     after = {how: exit_code(table, options, tmp_path, number) for how, table in tables.items()}
     assert {how: code for how, code in after.items() if code not in allowed} == {}
+
+
+def list_commits(truth):
+    steps = [("tm", "prepare"), ("p1", "vote_yes"), ("p2", "vote_yes"), ("tm", "commit")]
+    steps += [("p1", "commit"), ("p2", "abort" if truth == VIOLATED else "commit")]
+    return [{"node_id": node, "event_type": step, "txn_id": "t1"} for node, step in steps]
+
+
+def list_holds(truth):
+    steps = [(f"n{turn % 2}", step) for turn in range(5) for step in ("enter_cs", "exit_cs")]
+    if truth == VIOLATED:
+        steps[3], steps[4] = steps[4], steps[3]
+    return [{"node_id": node, "event_type": step} for node, step in steps]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("list_rows", [list_commits, list_holds])
+@pytest.mark.parametrize("truth", [PASSED, VIOLATED])
+def test_commits_and_locks_keep_their_verdicts_too(list_rows, truth, tmp_path):
+    rows = [row | {"time_ms": 10 * number} for number, row in enumerate(list_rows(truth))]
+    chatty = with_messages(rows)
+    tables = [rows, chatty, with_unrelated_columns(rows), respelled(with_clocks(chatty))]
+    assert [exit_code(table, {}, tmp_path, 0) for table in tables] == [truth] * len(tables)

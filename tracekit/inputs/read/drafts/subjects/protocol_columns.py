@@ -8,7 +8,7 @@ from itertools import accumulate
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, order_by
+from tracekit.base.arrays import Bool, combine_codes, order_by
 from tracekit.base.immutable import immutable_value
 from tracekit.inputs.read.drafts.guesses import (
     DECISIONS,
@@ -27,6 +27,7 @@ from tracekit.inputs.read.drafts.guesses import (
 )
 from tracekit.inputs.read.drafts.log_columns import (
     FEW,
+    PRINTED,
     SAMPLE,
     LogColumns,
     Source,
@@ -35,7 +36,7 @@ from tracekit.inputs.read.drafts.log_columns import (
 )
 from tracekit.inputs.read.drafts.subjects.exchange import Exchange
 from tracekit.inputs.read.drafts.subjects.labels import DROP
-from tracekit.inputs.read.drafts.subjects.parties import INTERNAL
+from tracekit.inputs.read.drafts.subjects.parties import INTERNAL, MOST
 from tracekit.inputs.read.drafts.subjects.raft_logs import WRITES, RaftLogs, command_in, find_term
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.language.verbs import short_verbs
@@ -424,7 +425,9 @@ def commit(log: LogColumns) -> Fields | None:
         lines += assignment("commit.participants", [{"constant": voters, "when": {txn: "*"}}])
     if voters or refusals.any() or (voted and not log.log.any()):
         rules.append("validity")
-    return Fields(lines, rows, tuple(f"atomic-commit.{rule}" for rule in rules))
+    # No field says which of the messages carried a vote.
+    run = [PRINTED] if log.label and log.meant("receive").any() else []
+    return Fields(lines, rows, tuple(f"atomic-commit.{rule}" for rule in rules), run=run)
 
 
 def _rows_meaning(log: LogColumns, path: str | None, table: Mapping[str, str], wanted: str) -> Bool:
@@ -482,7 +485,8 @@ def lock(log: LogColumns) -> Fields | None:
     lease = log.take(log.covering(grants, "lock.lease_ns"))
     mode = lock_mode(log, grants)
     name = log.take(log.covering(rows, "lock.name") or log.covering(grants, "lock.name"))
-    name = name or log.take(log.shared_object(grants, rows & ~grants))
+    if not name and (shared := log.shared_object(grants, rows & ~grants)):
+        name = log.take(shared) if not log.is_table or _pairs_holds(log, shared, grants) else None
     lines = log.line("name", MEANING, unless=refusals)
     lines += log.scoped("lock.name", name, carry=bool((rows & ~log.present(name)).any()) or None)
     holder = log.covering(grants, "lock.holder")
@@ -502,6 +506,17 @@ def lock(log: LogColumns) -> Fields | None:
         lines += log.time("lock.lease_ns", lease)
     claims = ("lock.mutual-exclusion", "lock.fencing") if token else ("lock.mutual-exclusion",)
     return Fields(lines + mode + log.line("lock.token", token), rows, claims, clients=True)
+
+
+def _pairs_holds(log: LogColumns, path: str, grants: Bool) -> bool:
+    """Whether a release mostly follows its process's grant with the same value in a column."""
+    releases = log.meant("lock.release")
+    who = log.actor(grants, "client", "process")[0]
+    holds = combine_codes(*(log.table.column(one).codes + 1 for one in (who, path)))
+    rows = np.flatnonzero(grants | releases)
+    rows = rows[order_by(holds[rows])]
+    is_pair = grants[rows[:-1]] & releases[rows[1:]] & (np.diff(holds[rows]) == 0)
+    return bool(is_pair.sum() >= MOST * releases.sum())
 
 
 def broadcasts(log: LogColumns) -> Fields | None:

@@ -16,7 +16,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import cached_property
 
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, combine_codes, isin
 from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_logical_clock, is_named, meaning
 from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Tables, assignment, inline
 from tracekit.inputs.read.drafts.subjects.exchange import BESIDE, Exchange
@@ -60,12 +60,14 @@ class Surroundings:
 
         # A merge repeats a write. A row with a new value, as `remote_write` may have, is a call.
         column = log.table.column(path)
-        value = log.named("argument") or ""
-        written = log.labels(value, ~column.among(meanings))
+        key, value = (log.table.column(log.named(role) or "") for role in ("key", "argument"))
+        updates = combine_codes(key.codes + 1, value.codes + 1)
+        is_new = value.present & ~isin(updates, updates[~column.among(meanings)])
+        with_new_values = log.labels(path, is_new)
         return {
             label: known
             for label, known in meanings.items()
-            if known != MERGE or log.labels(value, column.among([label])) <= written
+            if known != MERGE or label not in with_new_values
         }
 
     def _names_peer(self, path: str, label: str) -> bool:
@@ -131,7 +133,7 @@ class Surroundings:
             lines += exchange.kind_lines() + exchange.message_lines()
         lines += log.time("time_ns", time)
         lines += self._state_lines() or log.line("name", self.label)
-        if self._labels(STATE) and not self.has_states:
+        if self._has_unread_states():
             question = "The table seems to have the states of replicas, but they are not read."
             lines.append(f'unread."replica.value" = {inline(question)}')
         if merges := self._labels(MERGE):
@@ -142,6 +144,12 @@ class Surroundings:
     def has_states(self) -> bool:
         """Whether some rows say what a replica holds."""
         return bool(self._state_lines())
+
+    def _has_unread_states(self) -> bool:
+        """Whether rows that are named like states have cells of their own, and none is read."""
+        filled = (self.log.present(path) for path in self.log.paths)
+        have_cells = any(rows[self._rows(STATE)].any() and not rows.all() for rows in filled)
+        return have_cells and not self.has_states
 
     def _state_lines(self) -> list[str]:
         """Writes the lines for the value of one key, or for a replica's whole state."""
