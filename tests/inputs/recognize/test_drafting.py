@@ -83,12 +83,15 @@ def test_a_known_format_needs_no_draft() -> None:
 
 
 @pytest.mark.slow
-def test_a_named_file_is_drafted_and_one_in_a_folder_is_not() -> None:
+def test_a_named_file_is_drafted_and_in_a_folder_only_a_table_is() -> None:
     Path("logs").mkdir()
-    Path("logs/h.csv").write_text(STALE)
-    assert "exit 1" in run("analyze logs/h.csv") and "exit 1" in run("analyze logs --from infer")
+    Path("logs/h.log").write_text(STALE)
+    assert "exit 1" in run("analyze logs/h.log") and "exit 1" in run("analyze logs --from infer")
     assert "add --from infer" in run("analyze logs")
-    assert "the columns were guessed" in run("convert logs/h.csv -o h.parquet")
+    assert "the columns were guessed" in run("convert logs/h.log -o h.parquet")
+
+    Path("logs/h.log").rename("logs/h.csv")
+    assert "exit 1" in run("analyze logs")
 
 
 @pytest.mark.slow

@@ -219,8 +219,8 @@ def rank(path: str, role: str) -> int | None:
 
     # A unit after the name, as in took_ms, says nothing about the role.
     has_unit = is_compound and parts[-1] in UNIT_WORDS
-    if has_unit and role == "raft.term":
-        return None  # epoch_ms is a time
+    if has_unit and role in ("raft.term", "lamport", "vclock"):
+        return None  # epoch_ms and clock_ms are times
     whole = "".join(parts[:-1] if has_unit else parts)
     depth_penalty = path.count(".") * 3
     if whole in names:

@@ -210,6 +210,13 @@ class Parts:
         rows = ~around.rows
         subject, tables, view = Subjects(log).best(self.wanted)
         main = Part(subject, tables, self.layout, view, rows)
+        has_odd_calls = "f" in main.columns and not calls.KNOWN_CALLS.issuperset(
+            main.columns["f"].labels
+        )
+        if has_odd_calls and self.main.subject.is_calls:
+            # Templates leave such rows out, and a violation among the others may then stand.
+            subject, tables, view = Subjects(log).best([self.main.subject])
+            main = Part(subject, tables, self.layout, view, rows)
         if subject.topic in (CALLS, "locks") and main.can_decide:
             return main
         writes = calls.calls(log, has_states=True) if around.has_states else None

@@ -44,6 +44,7 @@ EVIDENCE = {
     "commits": (Evidence("commit.vote", "votes"),),
     "snapshots": (
         Evidence("snapshot.messages", "channel states", ("snapshot.value", "snapshot.item")),
+        Evidence("snapshot.value", "transfers", ("message", "peer", "name")),
     ),
 }
 """By topic."""
@@ -102,6 +103,7 @@ def _unread_rows(
     is_read = _has(log, parts, (evidence.field, *evidence.others))
     is_any_read = _has(log, parts, (evidence.field,)).any()
     is_message = _find_messages(log, parts)
+    amounts = [path for path in log.ranked("amount") if not log.present(path).all()]
     commands = {*parts[0].paths("smr.command"), *parts[0].paths("raft.entry_digests")}
     for path in (path for path in parts[0].log.label_columns() if path not in commands):
         for label in log.words(path):
@@ -112,10 +114,13 @@ def _unread_rows(
                 # A message about entries need not show any.
                 has_sign = _has_entry(log, rows) or (has_sign and not act_of(label))
                 has_sign &= step not in ("commit", "apply")
+            if evidence.field == "snapshot.value":
+                has_sign |= any(log.present(one)[rows].all() for one in amounts)
             if not has_sign or is_request(label):
                 continue
             # A message only repeats the steps, if those are read. So does a refused proposal.
             is_repeat = act_of(label) or is_message[rows].all() or step == "propose"
+            is_repeat = is_repeat and evidence.field != "snapshot.value"
             if not (is_repeat and is_any_read) and not is_read[rows].any():
                 yield f"the `{label}` rows", rows
 

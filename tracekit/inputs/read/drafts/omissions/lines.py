@@ -317,8 +317,8 @@ class Omissions:
         """
         rows = self._has("commit.txn") & ~self._has("commit.vote", "commit.decision")
         is_undecided = self._matching(rows, _any_word("@undecided"))
-        is_undecided |= self._meant(UNDER_WAY, DROP, "send", "receive")
         is_under_way = is_undecided & ~self._matching(rows, _any_word("@hedges"))
+        is_under_way |= self._meant(UNDER_WAY, DROP, "send", "receive")
         return rows & ~is_under_way
 
     def _unread_receipts(self) -> Bool:

@@ -343,6 +343,8 @@ class _Calls:
         log = self.log
         roles = ("process", "client", "outcome", "op", "to", "level")
         paths = [p for p in log.free() if "id" in words(p) or not is_named(p, *roles)]
+        if log.is_table:  # It may be an address in a shared memory.
+            paths += [p for p in log.free() if p not in paths and has_word(p, "@address")]
         return [
             p for p in paths if log.labels(p, self.rows("write")) & log.labels(p, self.rows("read"))
         ]

@@ -55,7 +55,7 @@ class Surroundings:
                 meanings[label] = known
             elif not self.has_locks and has_word(label, "@brief_lock"):
                 meanings[label] = SESSION
-            elif not meaning(label, CALLS) and self._names_peer(path, label):
+            elif not meaning(label, CALLS) and self._is_about_update(path, label):
                 meanings[label] = MERGE
 
         # A merge repeats a write. A row with a new value, as `remote_write` may have, is a call.
@@ -70,15 +70,24 @@ class Surroundings:
             if known != MERGE or label not in with_new_values
         }
 
-    def _names_peer(self, path: str, label: str) -> bool:
-        """Whether a kind of row has a value and another process, as no read has."""
+    def _is_about_update(self, path: str, label: str) -> bool:
+        """Whether a kind of row has a value, and a column that no read has.
+
+        That column must name a peer, or be one that other rows have too, such as an update's id.
+        """
         log = self.log
         column = log.table.column(path)
         rows = column.among([label])
         reads = column.among([one for one in log.words(path) if meaning(one, CALLS) == "read"])
-        peer = log.covering(rows, "to", "from", "peer")
-        is_own = peer and reads.any() and not log.present(peer)[reads].any()
-        return bool(is_own and log.covering(rows, "argument"))
+        if not reads.any() or not log.covering(rows, "argument"):
+            return False
+        for other in log.paths:
+            filled = log.present(other)
+            is_known = is_named(other, "to", "from", "peer") or filled[~rows].any()
+            is_value = is_named(other, "argument", "answer")
+            if is_known and not is_value and filled[rows].all() and not filled[reads].any():
+                return True
+        return False
 
     def _labels(self, *wanted: str) -> list[str]:
         return [label for label, known in self.meanings.items() if known in wanted]
