@@ -83,6 +83,13 @@ def test_an_unread_list_or_nested_field_blocks_a_pass(more):
     assert exit_code([rows[0], rows[1] | more]) == 3
 
 
+def test_a_snapshot_does_not_pass_on_its_total_while_its_transfers_are_unread():
+    states = "a,record_state,,90,,200 / b,record_state,,100,,200 / b,channel_state,a,,10,"
+    table = f"node,event,peer,balance,amount,total / {states} / a,channel_state,b,,0,"
+    assert exit_code(table) == 0
+    assert exit_code(f"{table} / a,debit,b,,10,") == 3
+
+
 def test_a_stamp_that_fits_no_send_blocks_a_pass():
     table = "node,event,peer,msg_lamport,lamport / a,send,b,,1 / b,recv,a,{},2"
     assert exit_code(table.format(1)) == 0

@@ -20,6 +20,7 @@ from tracekit.inputs.read.drafts.parts import Part
 from tracekit.inputs.read.drafts.subjects.labels import act_of, is_request, step_of
 
 SHOWN = 3
+TRANSFERS = "snapshot.value"
 NOTHING = ("", "0", "-1", "false", "False", "[]", "{}")
 """The cells that show no entry, commit or vote."""
 
@@ -44,7 +45,7 @@ EVIDENCE = {
     "commits": (Evidence("commit.vote", "votes"),),
     "snapshots": (
         Evidence("snapshot.messages", "channel states", ("snapshot.value", "snapshot.item")),
-        Evidence("snapshot.value", "transfers", ("message", "peer", "name")),
+        Evidence(TRANSFERS, "transfers"),
     ),
 }
 """By topic."""
@@ -89,40 +90,49 @@ def _find_messages(log: LogColumns, parts: Sequence[Part]) -> Bool:
     return rows
 
 
-def _has_entry(log: LogColumns, rows: Bool) -> bool:
-    """Whether some rows have an index and an entry's term or command, as other rows have not."""
-    index = log.covering(rows, "raft.index")
-    has_content = log.covering(rows, "raft.entry_term", "smr.command")
-    return bool(index and has_content) and not log.present(index).all()
-
-
 def _unread_rows(
     log: LogColumns, parts: Sequence[Part], evidence: Evidence
 ) -> Iterator[tuple[str, Bool]]:
-    """Yields the kinds of rows that are named after the evidence, and gave none."""
+    """Yields the kinds of rows that look like the evidence, and gave none."""
     is_read = _has(log, parts, (evidence.field, *evidence.others))
     is_any_read = _has(log, parts, (evidence.field,)).any()
     is_message = _find_messages(log, parts)
-    amounts = [path for path in log.ranked("amount") if not log.present(path).all()]
     commands = {*parts[0].paths("smr.command"), *parts[0].paths("raft.entry_digests")}
     for path in (path for path in parts[0].log.label_columns() if path not in commands):
         for label in log.words(path):
             rows = log.table.column(path).among([label])
-            step = step_of(label, "raft")
-            has_sign = has_word(label, WORDS["evidence"][evidence.field])
-            if evidence.field == "raft.entry_terms":
-                # A message about entries need not show any.
-                has_sign = _has_entry(log, rows) or (has_sign and not act_of(label))
-                has_sign &= step not in ("commit", "apply")
-            if evidence.field == "snapshot.value":
-                has_sign |= any(log.present(one)[rows].all() for one in amounts)
-            if not has_sign or is_request(label):
+            if is_request(label) or is_read[rows].any():
                 continue
-            # A message only repeats the steps, if those are read. So does a refused proposal.
-            is_repeat = act_of(label) or is_message[rows].all() or step == "propose"
-            is_repeat = is_repeat and evidence.field != "snapshot.value"
-            if not (is_repeat and is_any_read) and not is_read[rows].any():
+            if evidence.field == TRANSFERS:
+                is_unread = _are_transfers(log, label, rows) and not parts[0].understood[rows].any()
+            else:
+                # A message only repeats the steps, if those are read. So does a refused proposal.
+                is_proposal = step_of(label, "raft") == "propose"
+                is_repeat = act_of(label) or is_message[rows].all() or is_proposal
+                is_excused = is_repeat and is_any_read
+                is_unread = _are_steps(log, label, rows, evidence.field) and not is_excused
+            if is_unread:
                 yield f"the `{label}` rows", rows
+
+
+def _are_steps(log: LogColumns, label: str, rows: Bool, field: str) -> bool:
+    """Whether a kind of row is named after a field, or has the cells of a log entry."""
+    is_named_so = has_word(label, WORDS["evidence"][field])
+    if field != "raft.entry_terms":
+        return is_named_so
+    if step_of(label, "raft") in ("commit", "apply"):
+        return False
+    index = log.covering(rows, "raft.index")
+    content = log.covering(rows, "raft.entry_term", "smr.command")
+    has_entry = bool(index and content) and not log.present(index).all()
+    return has_entry or (is_named_so and not act_of(label))  # A message need not show any entry.
+
+
+def _are_transfers(log: LogColumns, label: str, rows: Bool) -> bool:
+    """Whether a kind of row is named so, or has an amount as not all rows have."""
+    amount = log.covering(rows, "amount")
+    has_amount = bool(amount) and not log.present(amount).all()
+    return has_amount or has_word(label, WORDS["evidence"][TRANSFERS])
 
 
 def _unread_columns(
