@@ -498,9 +498,8 @@ class _Snapshots:
         summed, counts = self.summary
         balance = None if counts else self.number_in(self.records, "balance", "amount")
         values = {"record": balance, "channel_state": summed}
-        for name in events.keys() & values.keys():
-            path = values[name]
-            if path and events[name]:
+        for name, path in values.items():
+            if path and events.get(name):
                 fields["snapshot.value"].append(self.number(path, when={MEANING: events[name]}))
 
         about_channels = events.get("channel_state", []) + events.get("in_channel", [])
