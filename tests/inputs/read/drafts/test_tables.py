@@ -143,6 +143,11 @@ def test_the_term_of_an_old_entry_or_a_stale_message_is_not_the_servers():
     assert exit_code(" / ".join(["node,event,term,index,command,peer", *rows])) == 0
 
 
+def test_the_term_of_a_commit_shows_that_a_later_leader_lost_its_entry():
+    rows = "n1,become_leader,1,, / n1,propose,1,1,a / n2,become_leader,2,, / n1,commit,1,1,"
+    assert exit_code(f"node,event,term,index,command / {rows} / n2,propose,2,1,b") == 1
+
+
 def test_a_proposal_may_be_followed_by_its_own_entry():
     rows = "n1,become_leader,1,, / n1,client_request,1,1,a / n1,append,1,1,a / n2,append,1,1,a"
     assert exit_code(f"node,event,term,index,command / {rows} / n1,commit,1,1,") == 0

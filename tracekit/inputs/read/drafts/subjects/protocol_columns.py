@@ -248,7 +248,7 @@ def _term_line(
     foreign: the meanings of the rows whose term is not their server's.
     """
     is_mixed = not is_state and rows.any() and (log.present(term) & ~rows).any()
-    others = (_applying(log), *foreign)
+    others = ("apply", *foreign)
     when = {MEANING: [word for word in log.words(MEANING) if word not in others]}
     # a victory belongs to the term in an earlier line
     is_bare = bool((rows & ~log.present(term)).any())
