@@ -15,9 +15,11 @@ from collections import defaultdict
 from typing import NamedTuple
 
 import numpy as np
+import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by, unique
-from tracekit.inputs.parse.numbers import parse_integer
+from tracekit.inputs.parse.numbers import parse_integer, parse_integers
+from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, rank, words
 from tracekit.inputs.read.drafts.log_columns import PRINTED, LogColumns, Source
 from tracekit.inputs.read.drafts.subjects.labels import DROP, is_request
@@ -143,6 +145,8 @@ class RaftLogs:
 
         It is then the term of an entry or of a message, and not the server's own.
         """
+        if not rows.any():
+            return False
         terms = self._numbers(self.term)
         order = order_by(self.process)
         # The offset keeps one server's maximum from reaching the next server.
@@ -238,6 +242,10 @@ class RaftLogs:
 
     def _numbers(self, path: str) -> Int64:
         column = self.log.table.column(path)
+        if column.is_text and (plain := parse_integers(column.distinct)) is not None:
+            column = Values(column.codes, plain)
+        if isinstance(column.distinct, pa.Int64Array):
+            return np.where(column.present, column.integers(), NO_NUMBER)
         numbers = [parse_integer(item) for item in column.items]
         known = [NO_NUMBER if number is None else number for number in [*numbers, None]]
         return np.array(known, np.int64)[column.codes]
