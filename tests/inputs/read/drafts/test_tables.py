@@ -90,6 +90,12 @@ def test_a_snapshot_does_not_pass_on_its_total_while_its_transfers_are_unread():
     assert exit_code(f"{table} / a,debit,b,,10,") == 3
 
 
+def test_entries_do_not_pass_on_their_terms_alone_if_no_leader_is_known():
+    rows = "n1,append,1,1,a / n1,commit,1,1, / n2,crowned,2,, / n2,append,2,1,b / n2,commit,2,1,"
+    assert exit_code(f"node,event,term,index,command / {rows}") == 3
+    assert exit_code(f"node,event,term,index,command / {rows}".replace("crowned", "elected")) == 1
+
+
 def test_a_stamp_that_fits_no_send_blocks_a_pass():
     table = "node,event,peer,msg_lamport,lamport / a,send,b,,1 / b,recv,a,{},2"
     assert exit_code(table.format(1)) == 0

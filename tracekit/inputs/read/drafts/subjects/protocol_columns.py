@@ -215,9 +215,9 @@ def raft(log: LogColumns) -> Fields | None:
         "smr.slot-agreement": applied,
         "raft.commit-index-monotonic": "raft.commit" in indexes,
     }
-    if logs and logs.commits_contradict:
-        doubt = "The commits name several entries for one index, but these are not compared."
-        question.append(f'unread."smr.command" = {inline(doubt)}')
+    if logs:
+        is_compared = claims["raft.election-safety"] or applied or log.meant("propose").any()
+        question += logs.questions(is_compared=bool(is_compared))
     lines += question + log.line("raft.group", group) + applied
 
     events = (rows | is_applied) if rows.any() else log.present(term)

@@ -21,7 +21,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
 from tracekit.inputs.parse.numbers import parse_integer, parse_integers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, rank, words
-from tracekit.inputs.read.drafts.log_columns import PRINTED, LogColumns, Source
+from tracekit.inputs.read.drafts.log_columns import PRINTED, LogColumns, Source, inline
 from tracekit.inputs.read.drafts.subjects.labels import DROP, is_request
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.tables.table import parse_embedded
@@ -43,8 +43,6 @@ class RaftLogs:
     process: by row, a number for its server in its group.
     steps: the meanings of the rows that were understood.
     is_printed: whether the checks must allow for steps that were not logged or not read.
-    commits_contradict: whether two rows commit different entries at one index. A commit is read
-        only for its index, so no check may see that.
     counts_from_zero: whether a real entry has the index 0.
     """
 
@@ -66,7 +64,7 @@ class RaftLogs:
         self._read_commits()
         self._read_granted_votes()
         self.is_printed = bool(self.sources) or self._may_hide_restarts()
-        self.commits_contradict = self._commits_contradict()
+        self._has_contradiction = self._commits_contradict()
 
     def _add(self, target: str, path: str, *steps: str) -> None:
         when = {MEANING: list(steps)} if steps else None
@@ -226,7 +224,24 @@ class RaftLogs:
                 self.sources["raft.vote"].append(log.source(candidate, when=when))
                 return
 
+    def questions(self, *, is_compared: bool) -> list[str]:
+        """Asks about entries that are read, but that no check would compare.
+
+        is_compared: whether the table shows its leaders or what its servers apply.
+        """
+        questions = {}
+        if self._has_contradiction:
+            questions["smr.command"] = (
+                "The commits name several entries for one index, but these are not compared."
+            )
+        if "entry" in self.steps and not is_compared:
+            questions["raft.entry_terms"] = (
+                "No row says which server leads, so the stored entries are not compared."
+            )
+        return [f'unread."{target}" = {inline(text)}' for target, text in questions.items()]
+
     def _commits_contradict(self) -> bool:
+        """Whether two rows commit different entries at one index. A commit is read without them."""
         log = self.log
         commits = log.meant("commit")
         index = log.covering(commits, "raft.index")
