@@ -91,9 +91,11 @@ def test_a_snapshot_does_not_pass_on_its_total_while_its_transfers_are_unread():
 
 
 def test_entries_do_not_pass_on_their_terms_alone_if_no_leader_is_known():
-    rows = "n1,append,1,1,a / n1,commit,1,1, / n2,crowned,2,, / n2,append,2,1,b / n2,commit,2,1,"
-    assert exit_code(f"node,event,term,index,command / {rows}") == 3
-    assert exit_code(f"node,event,term,index,command / {rows}".replace("crowned", "elected")) == 1
+    first = "n1,crowned,1,, / n1,append,1,1,a / n1,commit,1,1,"
+    second = "n2,crowned,2,, / n2,append,2,1,b / n2,commit,2,1,"
+    table = f"node,event,term,index,command / {first} / {second}"
+    assert exit_code(table) == 3
+    assert exit_code(table.replace("crowned", "elected")) == 1
 
 
 def test_a_stamp_that_fits_no_send_blocks_a_pass():
