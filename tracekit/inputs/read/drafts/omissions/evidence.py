@@ -161,5 +161,5 @@ def _looks_like(log: LogColumns, path: str, evidence: Evidence) -> bool:
     if has_word(path, "@not_a_step @measures level last prev old can has"):
         return False
     are_numbers = all(text.lstrip("-").replace(".", "").isdecimal() for text in log.examples(path))
-    is_count = are_numbers and words(path)[-1] in ("entries", "votes")
+    is_count = are_numbers and words(path)[-1:] in (["entries"], ["votes"])
     return not is_count

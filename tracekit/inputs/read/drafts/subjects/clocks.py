@@ -109,7 +109,7 @@ class Clocks:
         """Whether most of a column's clocks are those of some send, if the log has sends."""
         parties = self.parties
         if not parties.rows[SEND] or len(parties.names) == 1:
-            return has_word(path, "@logical clock") or words(path)[-1] != "time"
+            return has_word(path, "@logical clock") or words(path)[-1:] != ["time"]
         own = self._own_stamps(target)
         sent = {_total(stamp) for k in parties.rows[SEND] if (stamp := own[k])}
         received = [_total(stamp) for k in parties.rows[RECEIVE] if (stamp := self.stamps[path][k])]
@@ -368,9 +368,8 @@ class Clocks:
             internal = [step.size for step in steps if acts[step.row] == INTERNAL]
             received = [step.size for step in steps if acts[step.row] == RECEIVE]
             stands_still = 0 in internal or 0 in received
-            often_falls = has_data and sum(size < 0 for size in internal) > max(
-                1, len(internal) / 10
-            )
+            falls = sum(size < 0 for size in internal)
+            often_falls = has_data and falls > max(1, len(internal) / 10)
             merges_late = max(internal, default=0) > 1 == max(received, default=0)
             has_name = all(is_named(path, target) for path in own.values())
             if stands_still or often_falls or merges_late or not has_name:
