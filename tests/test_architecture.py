@@ -170,7 +170,7 @@ def test_one_module_says_what_a_recording_lacks() -> None:
 
 @pytest.mark.slow
 def test_checks_ask_for_the_facts_behind_a_description() -> None:
-    assert users_of(r"run\.is_described$", "checks") == {"checks.rules.gaps"}
+    assert users_of(r"run\.is_(described|printed)$", "checks") == {"checks.rules.gaps"}
 
 
 @pytest.mark.slow
