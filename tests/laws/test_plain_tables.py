@@ -8,7 +8,7 @@ import random
 import pytest
 
 import tracekit
-from tests.laws.containers import as_csv, as_json_lines, as_parquet, list_columns
+from tests.laws.containers import as_csv, as_csv_of_pandas, as_json_lines, as_parquet, list_columns
 from tests.laws.plain_tables import (
     in_plain_words,
     respelled,
@@ -27,7 +27,7 @@ from tests.laws.proofs.runs import (
 )
 from tests.laws.proofs.views import Layout
 
-CONTAINERS = (as_parquet, as_csv, as_json_lines)
+CONTAINERS = (as_parquet, as_csv, as_json_lines, as_csv_of_pandas)
 DECIDED = {
     PASSED: {
         "raft": SUBJECTS["raft"].views,

@@ -156,6 +156,15 @@ def test_the_term_of_a_commit_shows_that_a_later_leader_lost_its_entry():
     assert exit_code(f"node,event,term,index,command / {rows} / n2,propose,2,1,b") == 1
 
 
+def test_the_row_numbers_of_pandas_change_nothing():
+    first = ["n1,become_leader,1,,", "n1,append,1,1,a"]
+    second = ["n2,become_leader,2,,", "n2,append,2,1,b", "n1,truncate,2,1,", "n1,append,2,1,b"]
+    rows = [*first, *second, "n2,commit,2,1,"]
+    numbered = [f"{number},{row}" for number, row in enumerate(rows)]
+    assert exit_code(" / ".join(["node,event,term,index,command", *rows])) == 0
+    assert exit_code(" / ".join([",node,event,term,index,command", *numbered])) == 0
+
+
 def test_a_proposal_may_be_followed_by_its_own_entry():
     rows = "n1,become_leader,1,, / n1,client_request,1,1,a / n1,append,1,1,a / n2,append,1,1,a"
     assert exit_code(f"node,event,term,index,command / {rows} / n1,commit,1,1,") == 0

@@ -419,6 +419,8 @@ def _with_layout(
         return None
 
     top = [DRAFTED, *_remove_absent(table)]
+    # pandas gives its row numbers no name, and drafting takes an empty name for no column.
+    table.columns.pop("", None)
     begins = np.cumsum([0, *(log.count(b"\n") + 1 for log in logs[:-1])])
     record_of = np.searchsorted(begins, table.lines - 1, side="right") - 1
     file = FILE if len(set(map(stem, files))) == len(files) else PATH
