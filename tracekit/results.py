@@ -131,8 +131,7 @@ class Violation:
     facts: the numbers and names behind the summary, as plain JSON values.
     damage: its consequence in this run, actual or possible. Empty if that was not determined.
     moment: the data for the family's picture, as plain JSON, or None. Its key ``picture`` names a
-        file in ``tracekit/report/html/static/families``, or is ``logs``, which the state panel
-        draws.
+        file in ``tracekit/report/html/static/families``.
     check: the check that found it. `Result.violations` fills this in.
     rivals: events that conflict with the last one and are equally suspect, such as the other of two
         leaders.

@@ -46,7 +46,7 @@ def logs_at(
     Without a common clock, another server's log is its last state in the step's past.
 
     ``terms`` lists the term of each entry from index ``first`` on: None past the end of the log, -1
-    if unknown.
+    if unknown. ``last`` is the index at which the log ends.
     """
     raft = logs.raft
     servers = [int(p) for p in raft.members if p < len(raft.trace.processes)]
@@ -73,6 +73,7 @@ def logs_at(
         "picture": "logs",
         "first": raft.shown(first),
         "index": None if index is None else raft.shown(focus),
+        "events": [raft.event(at) for at in positions],
         "steps": steps,
     }
 
@@ -96,6 +97,7 @@ def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> di
             "term": None,
             "leads": False,
             "commit": raft.shown(0),
+            "last": None,
             "terms": [-1] * len(indexes),
         }
 
@@ -106,6 +108,7 @@ def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> di
         "term": int(raft.term[at]) if raft.term[at] >= 0 else None,
         "leads": bool(raft.leads[at]),
         "commit": raft.shown(max(0, int(raft.known_commit[at]))),
+        "last": raft.shown(int(logs.index_of(logs.log[[at]])[0])),
         "terms": [
             None if e == SHORT else int(t)
             for e, t in zip(entries.tolist(), terms.tolist(), strict=True)

@@ -43,7 +43,10 @@ def describe_clock(check: str, trace: Trace) -> dict[str, Any] | None:
 
 
 def choose_clock(checks: Sequence[CheckResult], trace: Trace) -> dict[str, Any] | None:
-    """Returns the clock of a run that is about order alone. Others only carry their clocks."""
+    """Returns a run's vector clock if it is short. Other clocks matter only in a run about order."""
+    vector = describe_clock(VECTOR, trace)
+    if vector and not vector["abridged"]:
+        return vector
     required = [
         one.check for one in checks if one.required and one.verdict is not Verdict.NOT_APPLICABLE
     ]

@@ -68,6 +68,7 @@ if TYPE_CHECKING:
     from tracekit.report.divergence import Divergence
     from tracekit.report.html.ids import IdPages
     from tracekit.report.html.log_summary import Section
+    from tracekit.report.html.values import ValueHistories
 
 SIZE = 12_000_000
 """The approximate maximum size of a page, in characters."""
@@ -79,6 +80,7 @@ MIN_EVENTS = 2_000
 MAX_PROCESSES = 40
 MAX_GROUPS = 60
 REQUESTS = {"request.failures": "first failed request", "request.time": "slowest request"}
+CONVERGENCE = {"consistency.eventual", "consistency.strong-eventual"}
 EVENT = re.compile(r"(?<![^\s(])([^\s(]+:\d+)\b")
 ORDER = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS, Verdict.NOT_APPLICABLE)
 
@@ -484,7 +486,7 @@ class Report:
             "findings": {
                 name: finding
                 for name, finding in findings.items()
-                if finding["steps"] or finding["moment"] or finding.get("clock")
+                if any(map(finding.get, ("steps", "moment", "clock", "healthy")))
             },
             "phases": phases(columns.execution, columns.number),
             "types": pack_message_types(columns),
@@ -531,16 +533,21 @@ class Report:
         return findings
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
-        """The whole run, in the form of a finding: its leaders, snapshot or clocks."""
+        """The whole run, in the form of a finding: its leaders, snapshot, replicas or clocks."""
+        is_healthy = self.result.verdict is Verdict.HOLDS and not self.timeline
         if self.timeline or self.leaders:
             picture = (
                 leaders_picture(self.leaders.check.facts, self.execution) if self.leaders else {}
             )
-            return _drawn("holds", False, [], picture | (self.timeline or {}), columns)
+            overview = _drawn("holds", False, [], picture | (self.timeline or {}), columns)
+            return overview | {"healthy": is_healthy}
         if self.snapshot:
             return _finding(self.snapshot, columns)
+        values = None
+        if is_healthy and _is_about_convergence(self.result.checks):
+            values = _trace_values(columns).draw_busiest()
         clock = choose_clock(self.result.checks, columns.trace)
-        return _drawn("holds", False, [], None, columns) | {"clock": clock}
+        return _drawn("holds", False, [], values, columns) | {"clock": clock, "healthy": is_healthy}
 
     def mentions(self, text: str) -> list[tuple[str, bool]]:
         """Splits a string into pieces, each with a flag that says whether it names an event."""
@@ -601,9 +608,11 @@ def _finding(article: Article, columns: Columns) -> dict[str, Any]:
     steps = article.steps
     if story is None and check.verdict is Verdict.UNKNOWN:
         steps = [(Step(event, text), "") for event, text in _undecided_range(check.facts)]
-    finding = _drawn(
-        str(check.verdict), check.required, steps, story.moment if story else None, columns
-    )
+    moment = story.moment if story else None
+    if article.violation and check.check in CONVERGENCE:
+        events = [step.event for step, _ in steps]
+        moment = _trace_values(columns).draw(article.violation.facts.get("key"), events) or moment
+    finding = _drawn(str(check.verdict), check.required, steps, moment, columns)
     add_story_arrows(finding["steps"], article, columns)
     finding["clock"] = describe_clock(check.check, columns.trace)
     cause = story.cause if story else None
@@ -611,6 +620,18 @@ def _finding(article: Article, columns: Columns) -> dict[str, Any]:
     if cause and cause.server in names:
         finding["server"] = names.index(cause.server)
     return finding
+
+
+def _is_about_convergence(checks: Sequence[CheckResult]) -> bool:
+    """Whether eventual consistency is the strongest model that a run has to keep."""
+    models = {one.check for one in checks if one.required and one.check.startswith("consistency.")}
+    return bool(models) and models <= CONVERGENCE
+
+
+def _trace_values(columns: Columns) -> ValueHistories:
+    from tracekit.report.html.values import ValueHistories
+
+    return columns.execution.derive(ValueHistories)
 
 
 def _drawn(
@@ -641,6 +662,8 @@ def _drawn(
         )
         if role == "part":
             shown[-1]["sign"] = "+"
+        if step.text == "serves the read":
+            shown[-1]["serves"] = True
     picture = _picture(moment) if moment else None
     return {
         "verdict": verdict,

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from functools import partial
+from typing import Any
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat
@@ -63,11 +66,56 @@ def _may_lack_deliveries(replicas: Replicas, initial: States) -> Bool:
     return lacks
 
 
-def _updates_before(replicas: Replicas, at: int) -> list[str]:
-    """The names of the updates that were delivered before one state."""
-    deliveries = replicas.deliveries
-    is_earlier = (deliveries.incarnation == replicas.incarnation[at]) & (deliveries.at < at)
-    return [str(replicas.value("replica.update", own)) for own in deliveries[is_earlier].at]
+def _describe(replicas: Replicas, states: States) -> Violation:
+    """Returns the violation of some states that have the same updates, but not the same value."""
+    from tracekit.checks.consistency.convergence.states.divergence import Divergences
+
+    _, pair = first_difference(replicas.in_file_order(states), "value")
+    first, second = (replicas.name(at) for at in pair.at)
+    deliveries = replicas.deliveries.at
+    since, until = deliveries.searchsorted([replicas.incarnation[pair.at[0]], pair.at[0]])
+    updates = deliveries[since:until]
+    facts: dict[str, Any] = {"updates": len(updates), "replicas": sorted({first, second})}
+
+    divergence = replicas.execution.derive(Divergences).explain(*pair.at.tolist())
+    had = _describe_updates(replicas, updates, are_named=not (divergence and divergence.cause))
+    if first != second:
+        opening = f"{first} and {second} received {had}, but are in different states"
+    else:
+        opening = f"{first} had received {had} at two points, but was in different states"
+
+    how = replicas.difference(*pair.at)
+    steps = replicas.steps(pair.at.tolist())
+    if divergence and (divergence.key or replicas.has_digest[pair.at].any()):
+        how = divergence.clause
+        steps = divergence.states
+    elif isinstance(replicas.state(pair.at[0]), str):
+        how = " and ".join(map(replicas.written, pair.at))
+    text = f"{opening}: {how}."
+    if divergence:
+        text = f"{text} {divergence.cause}".strip()
+        steps = [*divergence.updates, *steps]
+        facts["key"] = divergence.key or None
+
+    missing = f"the delivery of another update at {listed(sorted({first, second}), 'or')}"
+    return replicas.violation("states-differ", text, steps, facts, rivals=pair.at, missing=missing)
+
+
+def _describe_updates(replicas: Replicas, deliveries: Int64, *, are_named: bool) -> str:
+    """Returns ``the same 4 updates (a, b, c, ...)``."""
+    if not len(deliveries):
+        return "no updates"
+    same = (
+        "the same update"
+        if len(deliveries) == 1
+        else f"the same {count(len(deliveries), 'update')}"
+    )
+    if not are_named:
+        return same
+    names = sorted(str(replicas.value("replica.update", at)) for at in deliveries[:MAX_SHOWN])
+    if len(deliveries) > MAX_SHOWN:
+        names.append("...")
+    return f"{same} ({', '.join(names)})"
 
 
 def _applies(execution: Execution) -> bool:
@@ -97,29 +145,6 @@ def _nothing_else(execution: Execution) -> bool:
 )
 def strong_eventual(replicas: Replicas) -> Finding:
     """Replicas that have received the same updates are in the same state."""
-
-    def describe(states: States) -> Violation:
-        _, pair = first_difference(replicas.in_file_order(states), "value")
-        first, second = (replicas.name(at) for at in pair.at)
-        updates = sorted(_updates_before(replicas, pair.at[0]))
-        named = ", ".join(updates[:MAX_SHOWN]) + (", ..." if len(updates) > MAX_SHOWN else "")
-        same = "update" if len(updates) == 1 else count(len(updates), "update")
-        had = f"the same {same} ({named})" if updates else "no updates"
-        how = replicas.difference(*pair.at)
-        if not replicas.key_name(pair.at[0]) and isinstance(replicas.state(pair.at[0]), str):
-            how = " and ".join(map(replicas.written, pair.at))
-        if first != second:
-            text = f"{first} and {second} received {had}, but are in different states: {how}."
-        else:
-            text = f"{first} had received {had} at two points, but was in different states: {how}."
-
-        facts = {"updates": len(updates), "replicas": sorted({first, second})}
-        steps = replicas.steps(pair.at.tolist())
-        missing = f"the delivery of another update at {listed(sorted({first, second}), 'or')}"
-        return replicas.violation(
-            "states-differ", text, steps, facts, rivals=pair.at, missing=missing
-        )
-
     at = np.flatnonzero(replicas.is_state & (replicas.spelling >= 0))
     states = _by_value(replicas, at, _fingerprints(replicas))
     is_doubtful = _may_lack_deliveries(replicas, states[states.delivered == 0])[replicas.process]
@@ -137,7 +162,7 @@ def strong_eventual(replicas: Replicas) -> Finding:
         "value",
         per=("delivered", "key"),
         of=states,
-        describe=describe,
+        describe=partial(_describe, replicas),
         examined=compared,
         undecided=unclear,
         why=why,

@@ -142,9 +142,9 @@ def _describe_stale_vote(raft: Raft, vote: Votes, candidacy: Candidacy, log_at: 
     events = []
     last_change = raft.since(logs.last_index, log_at)
     if last_change != at:
-        events.append((last_change, f"its log {voter_ends}"))
+        events.append((last_change, f"has a log that {voter_ends}"))
     if candidacy.at[0] != at:
-        events.append((candidacy.at[0], f"its log {candidate_ends}"))
+        events.append((candidacy.at[0], f"has a log that {candidate_ends}"))
     events.append((at, f"votes for {candidate} in term {term}, whose log {candidate_ends}"))
     return raft.violation(
         "vote-for-stale-candidate",

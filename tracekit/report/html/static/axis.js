@@ -122,6 +122,20 @@ export function orderAxis(events, steps = []) {
   return new Axis("order", x, spread(x, fold(x, steps), steps));
 }
 
+/**
+ * An axis with one column for each of some events. All others lie between them, in their order.
+ * @param {number} count of all events @param {number[]} kept in ascending order
+ */
+export function storyAxis(count, kept) {
+  const x = new Float64Array(count);
+  const ends = [-1, ...kept, count];
+  for (let k = 1; k < ends.length; k++) {
+    const [from, to] = [ends[k - 1], ends[k]];
+    for (let i = from + 1; i <= to && i < count; i++) x[i] = k - 1 + (i - from) / (to - from);
+  }
+  return new Axis("order", x);
+}
+
 /** Makes room on either side of each step, so that neighboring steps can be told apart. @param {Float64Array} x @param {Fold[]} folds @param {number[]} steps */
 function spread(x, folds, steps) {
   const columns = [...new Set(steps.map((event) => x[event]))].sort((a, b) => a - b);

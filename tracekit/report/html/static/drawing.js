@@ -11,7 +11,7 @@ import { storyMessages } from "./story.js";
  * @typedef {import("./events.js").Events} Events
  * @typedef {import("./layout.js").Lane} Lane
  * @typedef {import("./labels.js").Labels} Labels
- * @typedef {{event: number, number: number, sign?: string, label: string, wrong: boolean, cause: boolean, message: [number, number] | null,
+ * @typedef {{event: number, number: number, sign?: string, label: string, wrong: boolean, cause: boolean, serves?: boolean, message: [number, number] | null,
  *   arrow?: {from: number, read: boolean, wrong: boolean}}} Step
  * @typedef {{pen: CanvasRenderingContext2D, events: Events, lanes: Lane[], lane: Map<number, Lane>, left: number, right: number,
  *   height: number, from: number, to: number, x: (event: number) => number, at: (value: number) => number,

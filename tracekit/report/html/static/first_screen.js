@@ -1,17 +1,26 @@
 // @ts-check
 // Decides what a finding shows before the user has asked for anything.
 
+import { FAULT } from "./events.js";
 import { fillsWindow } from "./frame.js";
+import { listStoryEvents } from "./story.js";
 
 /**
  * @typedef {object} Finding see `page.schema.json`
  * @property {import("./drawing.js").Step[]} steps
  * @property {number} culprit
  * @property {{picture: string, index?: number | null} | null} moment
+ * @property {string} verdict
  * @property {{event: number, label: string}[]} [around]
+ * @property {import("./clocks.js").Clock | null} [clock]
+ * @property {boolean} [healthy]
  */
 
 const MAX_STEPS = 8;
+/** With more events than this among those of a story, the story is hard to see. */
+const MAX_OTHER_EVENTS = 30;
+/** How many events can be read at once: without values, with a number at each, and with a vector at each. */
+const READABLE = { plain: 70, numbers: 40, vectors: 28 };
 /** The classes that make a story lower, starting with the one that hides least. */
 const ECONOMIES = ["short-lines", "no-lines", "no-sources", "short-steps"];
 
@@ -22,22 +31,49 @@ export function findKeySteps({ steps, culprit }) {
 }
 
 /**
- * Prefers the family's picture, unless it lacks a part of the story, such as what the servers did.
+ * Prefers the family's picture, unless it lacks steps. It need not show the faults, or who served a read: the cause says both.
  * @param {Finding} finding
  * @param {import("./frame.js").Frame} frame with the picture drawn
  * @param {HTMLElement} article
+ * @param {import("./events.js").Events} events
  */
-export function chooseView(finding, frame, article) {
-  const isOnlyMeasured = "verdict" in article.dataset && !("turn" in article.dataset);
+export function chooseView(finding, frame, article, events) {
+  const isOnlyMeasured = "verdict" in article.dataset && !("turn" in article.dataset) && finding.verdict !== "violated";
   if (isOnlyMeasured) return frame.findView("details");
   const showsServers = finding.moment?.picture === "leaders" && "rows" in finding.moment;
   if (showsServers || finding.moment?.picture === "id") return frame.findView("picture");
-  const hasMarks = finding.around?.some((mark) => mark.label);
-  if (hasMarks || !frame.hasSteps(findKeySteps(finding))) return "lanes";
-  return frame.findView("picture");
+  const needed = findKeySteps(finding).filter((step) => !step.cause || !(step.serves || events.kind[step.event] === FAULT));
+  return frame.hasSteps(needed) ? frame.findView("picture") : "lanes";
 }
 
-/** The index of the log entry that a finding is about. Only then is the state its evidence. @param {Finding} finding */
+/**
+ * Returns the events of a story about servers, if so many others lie among them that those are best folded away.
+ * @param {Finding} finding @param {import("./events.js").Events} events
+ */
+export function chooseKeptEvents({ steps, verdict, moment, around = [] }, events) {
+  const isAboutServers = steps.some((step) => step.cause) || ["logs", "values"].includes(moment?.picture ?? "");
+  if (verdict !== "violated" || !isAboutServers || !steps.length) return null;
+  const own = listStoryEvents({ story: steps, events });
+  const [first, last] = [own[0], own[own.length - 1]];
+  if (events.place(last) - events.place(first) < own.length + MAX_OTHER_EVENTS) return null;
+  const marks = around.filter(({ label }) => label).map(({ event }) => event);
+  return [...new Set([...own, ...marks])].sort((a, b) => a - b);
+}
+
+/**
+ * Returns the first and the last of as many events as can be read, from just before the first message. It is null if all can.
+ * @param {Finding} finding @param {import("./events.js").Events} events @returns {[number, number] | null}
+ */
+export function chooseStretch({ clock, healthy }, events) {
+  const hasVectors = clock?.components && !clock.abridged;
+  const length = clock ? READABLE[hasVectors ? "vectors" : "numbers"] : READABLE.plain;
+  if (!(clock || healthy) || events.count <= 1.5 * length) return null;
+  const firstSend = events.sent.length && !events.part ? events.sent[0] : 0;
+  const first = firstSend < length / 2 ? 0 : Math.min(firstSend - 4, events.count - 1 - length);
+  return [first, first + length];
+}
+
+/** The index of the log entry that a finding is about. @param {Finding} finding */
 export function findEntryInQuestion({ moment }) {
   return moment?.picture === "logs" ? moment.index ?? null : null;
 }

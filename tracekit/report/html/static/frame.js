@@ -34,15 +34,17 @@ export class Frame {
    * @param {HTMLElement} tools the controls of the lanes
    * @param {HTMLElement[]} notes what is written below the lanes
    * @param {(view: View) => void} choose called when a tab is pressed
+   * @param {Element | null} charts the link to the run's charts, if it has any
    */
-  constructor(tools, notes, choose) {
+  constructor(tools, notes, choose, charts) {
     this.#tabs = {
       picture: button("", () => choose("picture")),
       lanes: button("All processes", () => choose("lanes")),
       details: button("Details", () => choose("details")),
     };
     this.#tools = tools;
-    this.#bar = el("div", { class: "bar" }, el("div", { class: "tabs" }, Object.values(this.#tabs)), tools);
+    const toCharts = charts && el("a", { href: charts.getAttribute("href") }, "Charts");
+    this.#bar = el("div", { class: "bar" }, el("div", { class: "tabs" }, Object.values(this.#tabs), toCharts), tools);
     this.#footer = el("footer", {}, notes);
     this.stage.append(this.#footer);
 

@@ -62,7 +62,7 @@ export class RunSwitch {
 
   /** Goes to the next or previous finding, which may be in another run. @param {import("./report.js").Report | null} report @param {number} by */
   turn(report, by) {
-    const isAtEnd = !report?.turns.length || report.article === report.turns.at(by > 0 ? -1 : 0);
+    const isAtEnd = !report?.turns.length || report.currentTurn === (by > 0 ? report.turns.length - 1 : 0);
     const neighbor = this.#findNeighbor(by);
     if (!isAtEnd || !neighbor) return report?.turn(by);
     const last = [...neighbor.querySelectorAll("article[data-turn]")].at(-1);

@@ -19,6 +19,7 @@ const RUN_KEYS = [
 ];
 const KEYS = [
   ["n  p", "go to the next or previous finding"],
+  ["N  P", "go to the next or previous violation of this finding's check"],
   ["←  →", "step through the story, or from event to event once the cursor has left it"],
   ["[  ]", "move the cursor to the previous or next change of state"],
   ["Space", "play or pause; zoom in to slow down"],

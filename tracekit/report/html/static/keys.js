@@ -20,6 +20,8 @@ export function press(key, report, runs, switchTheme) {
   const actions = {
     n: () => runs.turn(report, 1),
     p: () => runs.turn(report, -1),
+    N: () => report?.repeat("next"),
+    P: () => report?.repeat("prev"),
     j: () => runs.step(1),
     k: () => runs.step(-1),
     a: () => runs.openGroups(),

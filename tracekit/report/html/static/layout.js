@@ -1,5 +1,5 @@
 // @ts-check
-// Divides the height among the processes. Those of the story come first. The others fold into thin strips, or away.
+// Divides the height among the processes. Those of the story come first. If not all fit, the others fold into thin strips, or away.
 
 /**
  * @typedef {object} Lane
@@ -13,6 +13,7 @@
  */
 
 export const MIN_HEIGHT = 34;
+const STORY_HEIGHT = 64; // a step needs room for its label
 const MAX_HEIGHT = 240;
 const STRIP_HEIGHT = 17;
 const SHARE_OF_STRIPS = 0.2;
@@ -29,7 +30,8 @@ const MAX_FULL_LANES = 200; // browsers limit the height of a canvas
  * @returns {{lanes: Lane[], height: number, folded: number}}
  */
 export function layout(processes, height, { story, clients, isUnfolded, interest }) {
-  const others = isUnfolded ? [] : processes.filter((process) => !story.has(process));
+  const needed = STORY_HEIGHT * story.size + MIN_HEIGHT * (processes.length - story.size);
+  const others = isUnfolded || needed <= height ? [] : processes.filter((process) => !story.has(process));
   const spare = Math.max(SHARE_OF_STRIPS * height, height - MAX_HEIGHT * story.size);
   const roomBesideStory = Math.min(spare, height - MIN_HEIGHT * story.size);
   const capacity = Math.max(0, Math.floor((story.size ? roomBesideStory : height) / STRIP_HEIGHT));
@@ -42,10 +44,16 @@ export function layout(processes, height, { story, clients, isUnfolded, interest
   const share = (height - STRIP_HEIGHT * strips.size) / (shown.length - strips.size);
   const least = isUnfolded && shown.length <= MAX_FULL_LANES ? MIN_HEIGHT : STRIP_HEIGHT;
   const fullHeight = Math.max(least, Math.min(MAX_HEIGHT, Math.floor(share)));
+  const isTight = story.size > 0 && needed <= height && fullHeight < STORY_HEIGHT;
+  const besideStory = isTight ? (height - STORY_HEIGHT * story.size) / (shown.length - story.size) : fullHeight;
+  const measure = (/** @type {number} */ process) => {
+    if (strips.has(process)) return STRIP_HEIGHT;
+    return isTight && story.has(process) ? STORY_HEIGHT : Math.floor(besideStory);
+  };
   let bottom = 0;
   const lanes = shown.map((process) => {
     const top = bottom;
-    const own = strips.has(process) ? STRIP_HEIGHT : fullHeight;
+    const own = measure(process);
     const middle = top + own / 2;
     const wire = clients.has(process) ? middle + Math.min(20, own - 4) / 2 : middle;
     bottom += own;

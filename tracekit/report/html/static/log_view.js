@@ -71,16 +71,10 @@ export class LogView {
   /** @param {Logs} tree @param {number} entry @param {boolean} isCommitted @param {any} theme */
   #drawEntry(tree, entry, isCommitted, theme) {
     if (entry === NO_ENTRY) return el("td", { class: "slot" });
-    if (entry === UNKNOWN_ENTRY) {
-      const title = "The recording does not show this entry";
-      return el("td", { class: "slot" }, el("div", { class: "entry value not-known", title }, UNKNOWN));
-    }
-    const term = tree.term[entry];
+    if (entry === UNKNOWN_ENTRY) return el("td", { class: "slot" }, drawUnknownEntry());
     const command = tree.command(entry) ?? "";
-    const title = `Entry ${tree.index[entry] - tree.shift}, term ${term}${isCommitted ? ", committed" : ""}\n${command}`;
-    const box = el("div", { class: "entry value", style: `--phase: ${theme.phase(term)}`, title },
-      `t${term}`, this.showsCommands && traced(shortened(command, 28), "command"));
-    box.classList.toggle("committed", isCommitted);
+    const box = drawEntry(tree.index[entry] - tree.shift, tree.term[entry], isCommitted, theme, command);
+    if (this.showsCommands) box.append(traced(shortened(command, 28), "command"));
     return el("td", { class: "slot" }, box);
   }
 
@@ -119,6 +113,16 @@ export class LogView {
     const isPeriod = cursor.since < cursor.event - 1;
     return isPeriod && el("b", { class: "progress" }, "No new commit is recorded in this period.");
   }
+}
+
+/** @param {number} index @param {number} term @param {boolean} isCommitted @param {any} theme @param {string} command */
+export function drawEntry(index, term, isCommitted, theme, command = "") {
+  const title = `Entry ${index}, term ${term}${isCommitted ? ", committed" : ""}\n${command}`;
+  return el("div", { class: `entry value${isCommitted ? " committed" : ""}`, style: `--phase: ${theme.phase(term)}`, title }, `t${term}`);
+}
+
+export function drawUnknownEntry() {
+  return el("div", { class: "entry value not-known", title: "The recording does not show this entry" }, UNKNOWN);
 }
 
 /** @param {Logs} tree @param {import("./cut.js").Cut} cut @param {number} process @param {number} key @returns {Log} */

@@ -11,10 +11,11 @@ export function note({ events, partial, faults, show }, viewport, served) {
   const total = events.place(events.count);
   /** @type {any[]} */
   const parts = [`${number(total && Math.max(0, events.place(last) - events.place(first) + 1))} of ${plural(total, "event")}`];
+  if (viewport.kept) parts[0] = `${number(viewport.kept.length)} of ${plural(total, "event")}`;
   if (viewport.clock) parts.push(` · values are ${viewport.clock.caption}`);
   if (partial.length) parts.push(` · for ${shortened(partial.join(", "), 60)}, only the lines about writes, elections, faults and findings are drawn`);
   if (faults.omitted) parts.push(` · the last ${plural(faults.omitted, "fault event")} are not drawn`);
-  if (served && !events.complete(first, last)) parts.push(` · ${served}`);
+  if (served && !viewport.kept && !events.complete(first, last)) parts.push(` · ${served}`);
   if (!served && events.part) {
     parts.push(` · This file holds only ${number(events.count)} of them because of --report-size, mostly around findings, elections and faults. For the rest: `, el("code", {}, `${show} --browser`));
   }

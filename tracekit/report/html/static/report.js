@@ -8,7 +8,7 @@ import { crossing, cutOf } from "./cut.js";
 import { Dock } from "./dock.js";
 import { button, el, number, patchChildren, plural } from "./dom.js";
 import { EventSet } from "./event_set.js";
-import { chooseView, findEntryInQuestion, fitStory, scrollToElement } from "./first_screen.js";
+import { chooseKeptEvents, chooseStretch, chooseView, findEntryInQuestion, fitStory, scrollToElement } from "./first_screen.js";
 import { Frame } from "./frame.js";
 import { markId } from "./ids.js";
 import { LaneLegend } from "./legend.js";
@@ -51,6 +51,8 @@ export class Report {
   offline = false;
   /** The cut that the finding's picture refers to, if any. @type {{cut: Int32Array, ignored: Pick<Set<number>, "has">} | null} */
   given = null;
+  /** The events of the story, if it opens with the others folded away. @type {number[] | null} */
+  kept = null;
   /** The pane of original lines, if the run has any. @type {LinesPane | null} */
   lines = null;
   /** The events that the log lists. */
@@ -91,7 +93,7 @@ export class Report {
       this.#annotate();
       this.changed();
     });
-    this.frame = new Frame(this.tools, [this.legend.root, this.note], (view) => this.showView(view));
+    this.frame = new Frame(this.tools, [this.legend.root, this.note], (view) => this.showView(view), root.querySelector("nav a[data-check=charts]"));
     this.sidebar = new Sidebar(root, () => this.repaint());
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
     this.dock = new Dock(this);
@@ -204,7 +206,7 @@ export class Report {
     const [first, last] = viewport.seen();
     const complete = events.complete(Math.max(0, first - 1), Math.min(events.count - 1, last + 1));
     const needsView = !complete && events.place(last) - events.place(first) <= this.served;
-    if (!this.served || !(needsView || isInGap(events, this.navigation.cursor.event))) return;
+    if (!this.served || viewport.kept || !(needsView || isInGap(events, this.navigation.cursor.event))) return;
     const [view, move] = [this.view(), this.settleTimer];
     if (await this.#fetch(named(view), () => move === this.settleTimer)) this.#show(view);
     else this.#annotate();
@@ -266,9 +268,12 @@ export class Report {
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
     viewport.clock = this.finding.clock ?? null;
-    const entry = findEntryInQuestion(this.finding);
-    this.dock.restore(view, entry !== null);
-    this.dock.state.logs.asked = entry;
+    viewport.stretch = chooseStretch(this.finding, run.events);
+    this.kept = chooseKeptEvents(this.finding, run.events);
+    viewport.kept = showsAllEvents(view) ? null : this.kept;
+    const hasLogs = this.data.state.tables.some((/** @type {any} */ table) => table.logs);
+    this.dock.restore(view, hasLogs && Boolean(this.finding.healthy));
+    this.dock.state.logs.asked = findEntryInQuestion(this.finding);
     this.dock.state.logs.first = null;
     this.#listen();
     this.navigation.restore(view);
@@ -277,7 +282,8 @@ export class Report {
     if (!view.size) this.#revealCulprit();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
     const { cursor, isRoaming } = this.navigation;
-    if (from >= 0 && to >= 0) viewport.show(viewport.axis.x[from], viewport.axis.x[to]);
+    if (viewport.kept) viewport.fit();
+    else if (from >= 0 && to >= 0) viewport.show(viewport.axis.x[from], viewport.axis.x[to]);
     else if (isRoaming && cursor.event >= 0) viewport.around(cursor.event);
     else viewport.fit();
     viewport.paint();
@@ -290,7 +296,7 @@ export class Report {
   #restoreView(view) {
     const { frame } = this;
     const leadsToEvent = view.has("e") && !view.has("w");
-    frame.usual = chooseView(this.finding, frame, this.article);
+    frame.usual = chooseView(this.finding, frame, this.article, this.run.events);
     frame.show(frame.findView(view.get("tab") ?? (leadsToEvent ? "lanes" : frame.usual)));
   }
 
@@ -357,6 +363,12 @@ export class Report {
     return button(label, toggle, { class: "link" });
   }
 
+  #drawEventsButton() {
+    const viewport = /** @type {Viewport} */ (this.viewport);
+    const label = viewport.kept ? "unfold the other events" : "fold the other events";
+    return button(label, () => viewport.keepOnly(viewport.kept ? null : this.kept), { class: "link" });
+  }
+
   /** Marks the selected step. If there is none, the picture shows the one that breaks the rule. */
   showStep() {
     const { step } = this.navigation;
@@ -421,16 +433,28 @@ export class Report {
     this.frame.picture.style.visibility = this.given && this.given.cut.join() !== viewport.cut?.join() ? "hidden" : "";
     const served = this.offline ? "the server has stopped, so no more events can be loaded" : "zoom in to load individual events";
     const parts = el("span", {}, note(run, viewport, this.served ? served : ""),
+      this.kept && [" · ", this.#drawEventsButton()],
       (folded > 0 || viewport.isUnfolded) && [" · ", this.#drawFoldButton(folded)]);
     patchChildren(this.note, [...parts.childNodes]);
   }
 
-  /** @param {number} by */
+  /** The index of the open finding among the `turns`, or -1. */
+  get currentTurn() {
+    return this.turns.findIndex((article) => article.dataset.check === this.article.dataset.check);
+  }
+
+  /** Goes to the next or previous finding. @param {number} by */
   turn(by) {
     const count = this.turns.length;
     if (!count) return;
-    const at = this.turns.indexOf(this.article);
+    const at = this.currentTurn;
     location.hash = `#${this.turns[at < 0 ? (by > 0 ? 0 : count - 1) : (at + by + count) % count].id}`;
+  }
+
+  /** Goes to another violation of the open finding's check. @param {"next" | "prev"} direction */
+  repeat(direction) {
+    const link = this.article.querySelector(`a[rel="${direction}"]`);
+    if (link) location.hash = link.getAttribute("href") ?? "";
   }
 
   /** Highlights the matching events and goes to the next one.
@@ -486,7 +510,7 @@ export class Report {
     if (viewport.axisName === "time") view.set("axis", "time");
     run.types.save(view);
     if (viewport.laneSpec) view.set("lanes", viewport.laneSpec);
-    if (run.events.count) view.set("w", viewport.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));
+    if (run.events.count && !viewport.kept) view.set("w", viewport.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));
     return view;
   }
 
@@ -502,6 +526,11 @@ export class Report {
     this.minimap?.paint();
     this.#charts();
   }
+}
+
+/** Whether a URL asks for more than the story: a range, an event, a cut or the time axis. @param {URLSearchParams} view */
+function showsAllEvents(view) {
+  return ["w", "e", "at", "cut", "axis"].some((name) => view.has(name));
 }
 
 /** The events that a view names. @param {URLSearchParams} view */

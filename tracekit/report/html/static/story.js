@@ -20,6 +20,12 @@ export function storyMessages({ story, events: { arrival, sent } }) {
   return [...new Map(all.map((ends) => [ends.join(), ends])).values()];
 }
 
+/** The steps, with the other ends of their operations and messages, in ascending order. @param {Pick<Scene, "story" | "events">} s */
+export function listStoryEvents({ story, events }) {
+  const ends = story.flatMap(({ event }) => [event, events.partner.get(event) ?? event]);
+  return [...new Set([...ends, ...storyMessages({ story, events }).flat()])].sort((a, b) => a - b);
+}
+
 /** @param {Scene} s @param {Step} step */
 export function colourOf(s, step) {
   return step.wrong ? s.broken : step.cause ? s.colours.cause : s.colours.ink;

@@ -2,7 +2,7 @@
 // The visible range of a run, along one axis. The wheel, dragging, pinching and keys move it.
 
 import { d3 } from "./vendor/d3.js";
-import { orderAxis, timeAxis } from "./axis.js";
+import { orderAxis, storyAxis, timeAxis } from "./axis.js";
 import { FAULT_ROW, drawFaults, drawHoldings, drawPhases } from "./bands.js";
 import { placeClocks } from "./clocks.js";
 import { el, shortened, timeText } from "./dom.js";
@@ -21,7 +21,6 @@ import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 /** @typedef {import("./drawing.js").Step} Step */
 
 const FEW = 1500; // up to this many events are drawn individually
-const FIRST_CLOCKS = 40; // a run about clocks opens on this many events, so that their values can be read
 const AXIS = 18;
 const RIGHT = 10;
 
@@ -44,6 +43,10 @@ export class Viewport {
   nearby = [];
   /** The logical clock to write at the events. @type {import("./clocks.js").Clock | null} */
   clock = null;
+  /** The only events that are drawn, if the others are folded away. @type {number[] | null} */
+  kept = null;
+  /** The first and the last event to open on, if there is no story. @type {[number, number] | null} */
+  stretch = null;
   /** The last scene that was drawn. @type {any} */
   scene = null;
   /** The past and future of the selected event. @type {import("./order.js").Cone | null} */
@@ -105,12 +108,27 @@ export class Viewport {
   /** Computes an axis unless it is cached. O(events). @param {string} name @param {Step[]} story */
   prepareAxis(name, story) {
     const steps = story.map((step) => step.event);
-    const key = name === "order" ? `order ${steps.join()}` : name;
+    const key = name === "order" ? `order ${steps.join()} ${this.kept}` : name;
     if (!this.axes.has(key)) {
       if (this.axes.size > 3) this.axes.clear(); // each takes as much memory as the times of all events
-      this.axes.set(key, name === "order" ? orderAxis(this.run.events, steps) : timeAxis(this.run.events));
+      this.axes.set(key, this.#buildAxis(name, steps));
     }
     return this.axes.get(key);
+  }
+
+  /** @param {string} name @param {number[]} steps */
+  #buildAxis(name, steps) {
+    const { events } = this.run;
+    if (name === "time") return timeAxis(events);
+    return this.kept ? storyAxis(events.count, this.kept) : orderAxis(events, steps);
+  }
+
+  /** Draws only these events, or with null all. @param {number[] | null} kept */
+  keepOnly(kept) {
+    if (kept === this.kept) return;
+    this.kept = kept;
+    if (kept) this.axisName = "order";
+    this.fit();
   }
 
   /** The axis value at a pixel position of the unzoomed diagram. @param {number} x */
@@ -143,6 +161,7 @@ export class Viewport {
 
   /** @param {string} name */
   setAxis(name) {
+    if (name === "time") this.keepOnly(null);
     const [from, to] = this.seen();
     this.axisName = name;
     this.show(this.axis.x[from], this.axis.x[to]);
@@ -161,7 +180,7 @@ export class Viewport {
     this.#measure();
     const { first, last } = this.#ends();
     const folded = this.axis.folds.map((/** @type {any} */ fold) => (30 * (fold.to - fold.from)) / (fold.end - fold.first));
-    const least = this.axisName === "order" ? Math.min(8, ...folded) : Math.min(1000, (last - first) / 4);
+    const least = this.axisName === "order" ? Math.min(this.kept ? 2 : 8, ...folded) : Math.min(1000, (last - first) / 4);
     const length = Math.min(last - first, Math.max(least, to - from || 8));
     from = Math.max(first, Math.min(last - length, (from + to - length) / 2));
     to = from + length;
@@ -173,13 +192,13 @@ export class Viewport {
     d3.select(this.canvas).call(this.zoom.transform, d3.zoomIdentity.translate(this.left - base * scale, 0).scale(scale));
   }
 
-  /** Fits the view to the story with a margin, or to the whole run if there is no story. */
+  /** Fits the view to the story with a margin, or else to the stretch or the whole run. */
   fit() {
+    if (this.kept) return this.show(0.4, this.kept.length + 0.6);
     const { sent, received } = this.run.events;
     const inFlight = this.story.length && this.crossing?.inFlight.length <= 10 ? this.crossing.inFlight.flatMap((/** @type {number} */ k) => [sent[k], received[k]]) : [];
     const places = [...this.story.map((step) => step.event), ...inFlight].map((event) => this.axis.x[event]);
-    const isLong = this.run.events.count > FIRST_CLOCKS;
-    if (!places.length && this.clock && isLong) return this.show(this.axis.first - 1, this.axis.reach[FIRST_CLOCKS]);
+    if (!places.length && this.stretch) return this.show(this.axis.x[this.stretch[0]] - 1, this.axis.reach[this.stretch[1]]);
     if (!places.length || this.run.events.count <= 16) return this.whole();
     const [from, to] = [Math.min(...places), Math.max(...places)];
     const margin = this.axisName === "order" ? Math.max(3, (to - from) * 0.08) : (to - from) * 0.08 || 1e6;
@@ -190,12 +209,14 @@ export class Viewport {
 
   /** Shows an event, or a range of them, with its neighbors. @param {number} event @param {number} last */
   around(event, last = event) {
+    this.keepOnly(null);
     const { reach } = this.axis;
     const margin = Math.max(40, Math.round((last - event) / 8));
     this.show(reach[Math.max(0, event - margin)], reach[Math.min(reach.length - 1, last + margin)]);
   }
 
   whole() {
+    this.keepOnly(null);
     const { first, last } = this.#ends();
     this.show(first, last);
   }
@@ -213,10 +234,11 @@ export class Viewport {
 
   /** Brings an event into the window. @param {number} event @param {boolean} near also zoom in until it is distinguishable */
   reveal(event, near = false) {
+    if (!this.kept?.includes(event)) this.keepOnly(null);
     const [from, to] = this.window;
     const [x, room] = [this.axis.x[event], to - from];
     const [first, last] = this.seen();
-    if (near && last - first > FEW) this.around(event);
+    if (near && !this.kept && last - first > FEW) this.around(event);
     else if (x < from + 0.03 * room || x > to - 0.03 * room) this.show(x - room / 2, x + room / 2);
     else this.draw();
   }
@@ -282,7 +304,7 @@ export class Viewport {
       if (y < lane.top || y >= lane.top + lane.height) continue;
       const own = this.run.events.lanes[lane.process];
       const near = this.axis.place(own, scene.from + ((x - scene.left) / (scene.right - scene.left)) * (scene.to - scene.from));
-      for (const event of own.subarray(Math.max(0, near - 30), near + 30)) {
+      for (const event of this.kept ? scene.drawn(lane) : own.subarray(Math.max(0, near - 30), near + 30)) {
         const away = Math.abs(scene.x(event) - x);
         if (away < distance && !isHidden(event)) [best, distance] = [event, away];
       }
@@ -361,8 +383,11 @@ export class Viewport {
     const scale = (this.right - this.left) / (to - from || 1);
     const spans = new Map(placed.lanes.map((lane) => [lane.process, axis.within(events.lanes[lane.process], from, to)]));
     const at = (/** @type {number} */ value) => this.left + (value - from) * scale;
-    const gaps = gapsIn(events, axis, from, to, scale);
-    const pieces = new Map([...spans].map(([process, span]) => [process, outsideGaps(events.lanes[process], span, gaps)]));
+    const gaps = this.kept ? [] : gapsIn(events, axis, from, to, scale);
+    const { kept } = this;
+    const listPieces = (/** @type {number} */ process, /** @type {number[]} */ span) =>
+      (kept ? [kept.filter((event) => events.process[event] === process)] : outsideGaps(events.lanes[process], span, gaps));
+    const pieces = new Map([...spans].map(([process, span]) => [process, listPieces(process, span)]));
     const shown = [...pieces.values()].flat().reduce((sum, piece) => sum + piece.length, 0);
     const drawn = (/** @type {any} */ lane) => (shown > FEW ? [] : pieces.get(lane.process)?.flatMap((piece) => [...piece]));
     return { pen, events, ...placed, height, lane: new Map(placed.lanes.map((lane) => [lane.process, lane])), left: this.left, right: this.right,
@@ -408,7 +433,7 @@ export class Viewport {
     writeFaults();
     if (this.cursor >= 0) drawCursor(s, this.cursor);
     drawMessages(s, shown, this.run.inferred);
-    placeOperations(s, false).draw();
+    if (!this.kept) placeOperations(s, false).draw();
     ownOperations.draw();
     drawEvents(s, shown);
     drawCone(s, this.path);

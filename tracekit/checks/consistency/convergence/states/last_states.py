@@ -13,6 +13,7 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.convergence.final_reads import DECLARE_SETTLE, find_writes
 from tracekit.checks.consistency.convergence.printed_values import is_torn
+from tracekit.checks.consistency.convergence.states.divergence import Divergences
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.convergence.states.settling import LastStates, Settling
 from tracekit.checks.rules.facts import first_difference
@@ -224,27 +225,40 @@ class _Comparison:
         states = self.last[(self.last.key == key) & self.is_final]
         if len(unique(states.value)) > 1:
             pair = self._choose_pair(states)
-            difference = f"{replicas.difference(*pair.at)}. {self._how_long(pair)}".strip()
-            lagging, other = pair.at.tolist()
-            since = int(pair.since[0])
-            shown = [other, lagging] if since == lagging else [since, other, lagging]
+            difference, steps, name = self._describe_pair(pair)
             laggards = replicas.process[states.at[states.value == pair.value[0]]]
         else:
             difference = f"{self._describe_lack(states)}."
             laggards = self._lacking(states)
             latest = self.last.at[replicas.process[self.last.at] == laggards[0]].max()
-            shown = [states.at[0], latest]
+            steps = replicas.steps([states.at[0], latest])
+            name = replicas.key_name(states.at[0])
 
         names = [replicas.names[code] for code in laggards.tolist()]
-        facts = {"key": replicas.key_name(states.at[0]) or None, "laggards": names[:MAX_NAMED]}
+        facts = {"key": name or None, "laggards": names[:MAX_NAMED]}
         violation = replicas.violation(
             "replicas-differ",
             f"The replicas did not converge: {difference}",
-            replicas.steps(shown),
+            steps,
             facts,
             missing=f"a later state of {names[0]}",
         )
-        return replace(violation, moment=self._picture(states, shown[-1]))
+        return replace(violation, moment=self._picture(states, steps[-1][0]))
+
+    def _describe_pair(self, pair: LastStates) -> tuple[str, list[tuple[int, str]], str]:
+        """Returns sentences on how two last states differ, the steps that show it, and the key."""
+        replicas = self.replicas
+        lagging, other = pair.at.tolist()
+        since = int(pair.since[0])
+        clause = replicas.difference(lagging, other)
+        steps = replicas.steps([other, lagging] if since == lagging else [since, other, lagging])
+        divergence = replicas.execution.derive(Divergences).explain(lagging, other)
+        if divergence is None:
+            return f"{clause}. {self._how_long(pair)}".strip(), steps, ""
+        if replicas.has_digest[pair.at].any():
+            steps = divergence.states[::-1]
+        sentences = filter(None, [f"{divergence.clause}.", divergence.cause, self._how_long(pair)])
+        return " ".join(sentences), [*divergence.updates, *steps], divergence.key
 
     def _choose_pair(self, states: LastStates) -> LastStates:
         """Returns the state that lags, and one to compare it with.

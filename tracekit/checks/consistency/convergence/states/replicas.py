@@ -47,6 +47,7 @@ class Replicas(Timeline):
     incarnation: the position of the replica's start or last reset.
     update: the code of the delivered update, or -1.
     deliveries: the first delivery of each update in each incarnation.
+    has_digest: which events record one.
     key: the code of the key that a state is about, or -1 for a whole state.
     spelling: a code for a state as it was written, or -1. See `meanings`.
     """
@@ -66,14 +67,14 @@ class Replicas(Timeline):
         self.deliveries = deliveries.first("incarnation", "update").by("at")
 
         digest = self._spellings("replica.digest")
-        self._has_digest: Bool = digest >= 0
+        self.has_digest: Bool = digest >= 0
         self.key = np.full(len(positions), -1)
         self.spelling = digest
-        if (self.is_state & ~self._has_digest).any():
+        if (self.is_state & ~self.has_digest).any():
             value = self._spellings("replica.value")
             value = np.where(value >= 0, value + digest.max() + 1, -1)
-            self.key = np.where(self._has_digest, -1, self.values("replica.key"))
-            self.spelling = np.where(self._has_digest, digest, value)
+            self.key = np.where(self.has_digest, -1, self.values("replica.key"))
+            self.spelling = np.where(self.has_digest, digest, value)
 
         # Replicas hold the same kind of state, so one line can say it for all.
         self._is_unordered = bool(self.flags("replica.unordered").any())
@@ -107,14 +108,24 @@ class Replicas(Timeline):
 
     def written(self, at: int) -> str:
         """The state at a position, as it was recorded."""
-        return str(self.value("replica.digest" if self._has_digest[at] else "replica.value", at))
+        return str(self.value("replica.digest" if self.has_digest[at] else "replica.value", at))
 
-    def contrast(self, positions: Sequence[int]) -> list[str]:
-        """Writes some states briefly. Of long ones, only what sets them apart is kept."""
-        texts = [self.written(at) for at in positions]
+    def held(self, at: int) -> Value:
+        """The value that an event records, whether or not it also has a digest."""
+        return parse_value(str(self.value("replica.value", at)), unordered=self._is_unordered)
+
+    def contrast(self, positions: Sequence[int], *, as_values: bool = False) -> list[str]:
+        """Writes some states briefly. Of long ones, only what sets them apart is kept.
+
+        as_values: whether to ignore their digests.
+        """
+        texts = [
+            str(self.value("replica.value", at)) if as_values else self.written(at)
+            for at in positions
+        ]
         if max(map(len, texts)) <= WIDTH:
             return texts
-        return contrast([self.state(at) for at in positions])
+        return contrast([parse_value(text, unordered=self._is_unordered) for text in texts])
 
     def steps(self, positions: Sequence[int]) -> list[tuple[int, str]]:
         """Describes some states as the steps of a finding."""
@@ -122,7 +133,7 @@ class Replicas(Timeline):
         for at, text in zip(positions, self.contrast(positions), strict=True):
             key = f"{self.key_name(at)} = " if self.key[at] >= 0 else ""
             steps.append(
-                (at, f"is in state {text}" if self._has_digest[at] else f"holds {key}{text}")
+                (at, f"is in state {text}" if self.has_digest[at] else f"holds {key}{text}")
             )
         return steps
 
@@ -132,12 +143,15 @@ class Replicas(Timeline):
 
     def difference(self, first: int, second: int) -> str:
         """Says how two states differ."""
-        names = (self.name(first), self.name(second))
-        if names[0] == names[1]:
-            names = (self.event(first), self.event(second))
+        names = self.tell_apart(first, second)
         return describe_difference(
             self.state(first), self.state(second), names, self.key_name(first)
         )
+
+    def tell_apart(self, first: int, second: int) -> tuple[str, str]:
+        """Names two states by their replicas, or by their events if the replica is the same."""
+        name = self.event if self.process[first] == self.process[second] else self.name
+        return name(first), name(second)
 
 
 def _unify_orders(texts: pa.Array) -> Int64:

@@ -35,12 +35,15 @@ export function draw(given, data) {
   const { x, gaps } = scale(operations, left, right);
   const inStory = new Set(operations.filter(({ wrong, event }) => wrong || stepsAt(event).length).map(({ client }) => client));
   const others = clients.filter((client) => !inStory.has(client));
-  const unplaced = [...clients.filter((client) => inStory.has(client)), ...others].map((client) => ({
+  const unfolded = [...clients.filter((client) => inStory.has(client)), ...others].map((client) => ({
     client,
     bars: placeBars(operations.filter((operation) => operation.client === client), x, left, right, font, moment),
-    isFolded: !inStory.has(client) && !data.isUnfolded,
+    isFolded: false,
   }));
-  const { rows, height } = stackRows(unplaced, states.length ? TOP : 0, data.height - 22);
+  const [top, limit] = [states.length ? TOP : 0, data.height - 22];
+  const allFit = unfolded.reduce((sum, row) => sum + measureRow(row), top) <= limit;
+  const unplaced = unfolded.map((row) => ({ ...row, isFolded: !allFit && !inStory.has(row.client) && !data.isUnfolded }));
+  const { rows, height } = stackRows(unplaced, top, limit);
   const picture = svg("svg", { width, height: height + 22, class: "operations" },
     gaps.map((gap) => svg("g", { class: "gap" }, svg("title", {}, `${plural(gap.skipped, "more operation")} started here`), svg("rect", { x: gap.from, y: 0, width: gap.to - gap.from, height: height + 20 }),
       svg("text", { x: (gap.from + gap.to) / 2, y: height + 16, "text-anchor": "middle" }, `+${gap.skipped}`))),
@@ -65,17 +68,20 @@ export function draw(given, data) {
   const symbols = ["wrong", operations.some(({ end }) => end !== null) && "operation", operations.some(({ end }) => end === null) && "open", operations.some(({ point }) => point !== null) && "point"];
   const held = operations.some(({ event }) => events.kind[events.find(event)] < INVOKE); // the bars of a lock are not calls
   const key = legend(symbols, { open: "still open", ...(held && { operation: "from start to end" }), ...(!data.proven && { wrong: "may break the rule" }) });
-  if (others.length) key.append(el("li", {}, data.drawFoldButton(others.length)));
+  if (others.length && !allFit) key.append(el("li", {}, data.drawFoldButton(others.length)));
   return el("figure", { class: "leading", "data-tab": "History", "data-help": HELP },
     el("figcaption", {}, "What happened to ", traced(moment.object), el("span", {}, notes.filter(Boolean).join(" "))), picture, key);
 }
 
+/** The least height of a row. @param {Row} row */
+function measureRow({ bars, isFolded }) {
+  const lines = bars.flatMap(({ labels }) => labels.map(({ line }) => line));
+  return isFolded ? STRIP : LINE * Math.max(...lines) + BAR + 8;
+}
+
 /** Gives each row its place. The unfolded ones share the spare height. @param {Row[]} unplaced @param {number} top @param {number} limit */
 function stackRows(unplaced, top, limit) {
-  const needs = unplaced.map(({ bars, isFolded }) => {
-    const lines = bars.flatMap(({ labels }) => labels.map(({ line }) => line));
-    return isFolded ? STRIP : LINE * Math.max(...lines) + BAR + 8;
-  });
+  const needs = unplaced.map(measureRow);
   const spare = needs.reduce((rest, need) => rest - need, limit - top);
   const unfolded = unplaced.filter(({ isFolded }) => !isFolded).length;
   const padding = Math.max(0, Math.min(MAX_PADDING, spare / unfolded / 2));
