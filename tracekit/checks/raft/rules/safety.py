@@ -163,7 +163,7 @@ def _describe_stale_vote(raft: Raft, vote: Votes, candidacy: Candidacy, log_at: 
 
 
 def _ends_with(term: int, index: int) -> str:
-    if index < 0:
+    if index < 0 or index == term == 0:
         return "is empty"
     return f"ends with entry {index} of term {term}"
 

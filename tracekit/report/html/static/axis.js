@@ -123,16 +123,17 @@ export function orderAxis(events, steps = []) {
 }
 
 /**
- * An axis with one column for each of some events. All others lie between them, in their order.
+ * An axis with one column for each of some events, from 0 on. Those between two of them share the space there.
  * @param {number} count of all events @param {number[]} kept in ascending order
  */
 export function storyAxis(count, kept) {
   const x = new Float64Array(count);
-  const ends = [-1, ...kept, count];
-  for (let k = 1; k < ends.length; k++) {
-    const [from, to] = [ends[k - 1], ends[k]];
-    for (let i = from + 1; i <= to && i < count; i++) x[i] = k - 1 + (i - from) / (to - from);
+  const last = kept.length - 1;
+  for (let i = 0; i < kept[0]; i++) x[i] = i - kept[0];
+  for (let k = 0; k < last; k++) {
+    for (let i = kept[k]; i < kept[k + 1]; i++) x[i] = k + (i - kept[k]) / (kept[k + 1] - kept[k]);
   }
+  for (let i = kept[last]; i < count; i++) x[i] = last + i - kept[last];
   return new Axis("order", x);
 }
 

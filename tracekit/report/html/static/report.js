@@ -116,7 +116,10 @@ export class Report {
         draggedCut: (cut) => this.navigation.moveToCut(cut),
       });
       this.minimap = new Minimap(this.run, this.viewport, (id) => { location.hash = `#${id}`; });
-      this.minimap.root.addEventListener("pointerdown", () => this.showView("lanes"), { capture: true });
+      this.minimap.root.addEventListener("pointerdown", () => {
+        this.showView("lanes");
+        this.viewport?.keepOnly(null);
+      }, { capture: true });
       await pause();
       this.viewport.prepareAxis("order", this.run.findings[this.article.id]?.steps ?? []);
       await pause();

@@ -21,6 +21,8 @@ import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 /** @typedef {import("./drawing.js").Step} Step */
 
 const FEW = 1500; // up to this many events are drawn individually
+const MAX_FITTED = 100; // among more events, a cut is hard to read
+const KEPT_MARGIN = 0.8; // in columns
 const AXIS = 18;
 const RIGHT = 10;
 
@@ -89,6 +91,7 @@ export class Viewport {
     });
     d3.select(this.canvas).call(this.zoom).on("dblclick.zoom", null);
     this.canvas.addEventListener("wheel", (event) => { // horizontal scrolling, or Shift, pans
+      this.keepOnly(null);
       if (!event.shiftKey && Math.abs(event.deltaX) <= Math.abs(event.deltaY)) return;
       event.preventDefault();
       event.stopImmediatePropagation();
@@ -123,7 +126,7 @@ export class Viewport {
     return this.kept ? storyAxis(events.count, this.kept) : orderAxis(events, steps);
   }
 
-  /** Draws only these events, or with null all. @param {number[] | null} kept */
+  /** Draws only these events, or with null all. Moving the view brings all back. @param {number[] | null} kept */
   keepOnly(kept) {
     if (kept === this.kept) return;
     this.kept = kept;
@@ -138,6 +141,7 @@ export class Viewport {
   }
 
   #ends() {
+    if (this.kept) return { first: -KEPT_MARGIN, last: this.kept.length - 1 + KEPT_MARGIN };
     const { first, last } = this.axis;
     const margin = (last - first || 1) * (this.run.events.count < 100 ? 0.08 : 0.01);
     return { first: first - margin, last: last + margin };
@@ -180,7 +184,7 @@ export class Viewport {
     this.#measure();
     const { first, last } = this.#ends();
     const folded = this.axis.folds.map((/** @type {any} */ fold) => (30 * (fold.to - fold.from)) / (fold.end - fold.first));
-    const least = this.axisName === "order" ? Math.min(this.kept ? 2 : 8, ...folded) : Math.min(1000, (last - first) / 4);
+    const least = this.axisName === "order" ? Math.min(8, ...folded) : Math.min(1000, (last - first) / 4);
     const length = Math.min(last - first, Math.max(least, to - from || 8));
     from = Math.max(first, Math.min(last - length, (from + to - length) / 2));
     to = from + length;
@@ -194,10 +198,8 @@ export class Viewport {
 
   /** Fits the view to the story with a margin, or else to the stretch or the whole run. */
   fit() {
-    if (this.kept) return this.show(0.4, this.kept.length + 0.6);
-    const { sent, received } = this.run.events;
-    const inFlight = this.story.length && this.crossing?.inFlight.length <= 10 ? this.crossing.inFlight.flatMap((/** @type {number} */ k) => [sent[k], received[k]]) : [];
-    const places = [...this.story.map((step) => step.event), ...inFlight].map((event) => this.axis.x[event]);
+    if (this.kept) return this.show(-KEPT_MARGIN, this.kept.length - 1 + KEPT_MARGIN);
+    const places = this.#listFitted().map((event) => this.axis.x[event]);
     if (!places.length && this.stretch) return this.show(this.axis.x[this.stretch[0]] - 1, this.axis.reach[this.stretch[1]]);
     if (!places.length || this.run.events.count <= 16) return this.whole();
     const [from, to] = [Math.min(...places), Math.max(...places)];
@@ -205,6 +207,17 @@ export class Viewport {
     const starts = this.story.map((step) => this.axis.x[this.run.events.partner.get(step.event) ?? step.event]);
     const near = starts.filter((x) => x < from && from - x < Math.max(4 * margin, 0.5 * (to - from))); // show operations whole, unless they are very long
     return this.show(Math.min(from - margin, ...near.map((x) => x - margin / 2)), to + margin);
+  }
+
+  /** The steps, both sides of the cut in each lane, and the messages in flight unless they reach far. @returns {number[]} */
+  #listFitted() {
+    const { cut, crossing, run: { events } } = this;
+    const steps = this.story.map((step) => step.event);
+    if (!steps.length || !cut) return steps;
+    const sides = [...cut].flatMap((count, process) => (count < 0 ? [] : [...events.lanes[process].subarray(Math.max(0, count - 1), count + 1)]));
+    const inFlight = crossing.inFlight.slice(0, MAX_FITTED).flatMap((/** @type {number} */ k) => [events.sent[k], events.received[k]]);
+    const all = [...steps, ...sides, ...inFlight];
+    return Math.max(...all) - Math.min(...all) <= MAX_FITTED ? all : [...steps, ...sides];
   }
 
   /** Shows an event, or a range of them, with its neighbors. @param {number} event @param {number} last */
@@ -223,11 +236,13 @@ export class Viewport {
 
   /** @param {number} factor */
   scale(factor) {
+    this.keepOnly(null);
     d3.select(this.canvas).call(this.zoom.scaleBy, factor);
   }
 
   /** @param {number} share of the window */
   pan(share) {
+    this.keepOnly(null);
     const [from, to] = this.window;
     this.show(from + share * (to - from), to + share * (to - from));
   }
@@ -327,8 +342,8 @@ export class Viewport {
 
   /** @returns {Set<number>} */
   get #storyProcesses() {
-    const marked = [...this.story, ...this.nearby.filter(({ label }) => label)];
-    return new Set(marked.map(({ event }) => this.run.laneOf(event)).concat(this.served?.server ?? []));
+    const marked = [...this.story, ...this.nearby.filter(({ label }) => label)].map(({ event }) => event);
+    return new Set([...marked, ...this.kept ?? []].map(this.run.laneOf).concat(this.served?.server ?? []));
   }
 
   /** The selected events' processes matter most, then those that act or fail during the story. @param {number} process */
@@ -336,6 +351,7 @@ export class Viewport {
     const { events } = this.run;
     if ([this.cone?.event ?? -1, this.second].some((event) => events.process[event] === process)) return 2;
     if (this.nearby.some(({ event }) => this.run.laneOf(event) === process)) return 1;
+    if (this.kept) return Number(!this.run.clients.has(process)); // only servers have terms and faults to show
     const steps = this.story.map((step) => step.event);
     const lane = events.lanes[process];
     return Number(search(lane, Math.min(...steps)) < search(lane, Math.max(...steps)));

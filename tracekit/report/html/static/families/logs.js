@@ -9,11 +9,12 @@ import { drawEntry, drawUnknownEntry } from "../log_view.js";
  * @typedef {{process: string, term: number | null, leads: boolean, commit: number, last: number | null, terms: (number | null)[]}} Log
  * @typedef {{first: number, index: number | null, events: string[], steps: Log[][]}} Moment see `checks/raft/picture.py`
  * @typedef {{events: string[], logs: Log[]}} Panel the steps after which the logs look like this
- * @typedef {import("../badge.js").Story & {width: number, theme: any, step: number}} Data
+ * @typedef {import("../badge.js").Story & {width: number, theme: any}} Data
  */
 
 const BOX_WIDTH = 28;
-const PANEL_MARGIN = 62;
+const MAX_BOX_WIDTH = 44;
+const PANEL_MARGIN = 64;
 const NAMES_WIDTH = 60;
 const MIN_ENTRIES = 3;
 
@@ -22,17 +23,19 @@ export function draw(moment, data) {
   const all = groupSteps(moment);
   const room = data.width - NAMES_WIDTH;
   const panels = keepEnds(all, Math.max(1, Math.floor(room / (PANEL_MARGIN + MIN_ENTRIES * BOX_WIDTH))));
-  const offsets = chooseEntries(moment, Math.floor((room / panels.length - PANEL_MARGIN) / BOX_WIDTH));
+  const roomForBoxes = room / panels.length - PANEL_MARGIN;
+  const offsets = chooseEntries(moment, Math.floor(roomForBoxes / BOX_WIDTH));
+  const boxWidth = Math.max(BOX_WIDTH, Math.min(MAX_BOX_WIDTH, Math.floor(roomForBoxes / offsets.length)));
 
   const heading = panels.map(({ events }) => [
-    offsets.map((offset) => el("th", { scope: "col", class: moment.first + offset === moment.index && "asked" }, moment.first + offset)),
-    el("th", { class: "after" }, events.slice(-3).map((event) => badge(data, event)))]);
+    el("th", { class: "after" }, events.slice(-3).map((event) => badge(data, event))),
+    offsets.map((offset) => el("th", { scope: "col", class: moment.first + offset === moment.index && "asked" }, moment.first + offset))]);
   const rows = panels[0].logs.map(({ process }, row) => el("tr", {},
     el("th", { scope: "row" }, traced(shortened(process, 14))),
     panels.map((panel) => drawLog(panel, row, offsets, moment, data))));
 
   const omission = panels.length < all.length ? ` ${panels.length} of ${all.length} changes are shown.` : "";
-  return el("figure", { class: "server-logs" },
+  return el("figure", { class: "server-logs", style: `--box: ${boxWidth}px; --row: ${rows.length > 5 ? 18 : 22}px` },
     el("figcaption", {}, panels.length > 1 ? "The logs after each step" : "The logs",
       el("span", {}, `t2 is an entry of term 2. Dashed: not known to be committed.${omission}`)),
     el("table", {}, el("thead", {}, el("tr", {}, el("th", {}, "index"), heading)), el("tbody", {}, rows)));
@@ -74,12 +77,12 @@ function drawLog({ logs, events }, row, offsets, { first, index }, data) {
   const role = steps.some(({ wrong }) => wrong) ? "wrong" : steps.length > 0 && "acts";
   const note = el("td", { class: `note ${role || ""}`, title: leads && `${process} leads term ${term}` }, leads && "leads");
   if (terms[offsets[0]] === null && last !== null) {
-    return [el("td", { class: `short ${role || ""}`, colspan: offsets.length }, last < first && first <= 1 ? "empty" : `ends at ${last}`), note];
+    return [note, el("td", { class: `short ${role || ""}`, colspan: offsets.length }, last < first && first <= 1 ? "empty" : `ends at ${last}`)];
   }
   const drawBox = (/** @type {number} */ offset) => {
     const own = terms[offset];
     if (own === null) return null;
     return own < 0 ? drawUnknownEntry() : drawEntry(first + offset, own, first + offset <= commit, data.theme);
   };
-  return [offsets.map((offset) => el("td", { class: `slot ${role || ""}${first + offset === index ? " asked" : ""}` }, drawBox(offset))), note];
+  return [note, offsets.map((offset) => el("td", { class: `slot ${role || ""}${first + offset === index ? " asked" : ""}` }, drawBox(offset)))];
 }
