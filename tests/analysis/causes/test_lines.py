@@ -247,6 +247,7 @@ def test_a_write_in_free_text(text, is_named):
         ("10:00:00 replica-2 INFO replicated x=1", ["replica-2"], Stage.MENTIONED),
         ("10:00:00 applied: x=1", [], Stage.APPLIED),
         ("10:00:00 [primary] PUT x=1 forwarded to replica-2", ["primary"], Stage.SENT),
+        ('[web] ::1 - - [01/Mar/2026 10:00:00] "GET /x HTTP/1.1" 200 -', ["web"], Stage.SERVED),
     ],
 )
 def test_a_line_is_split_into_its_writer_and_its_replication_stage(line, names, stage):

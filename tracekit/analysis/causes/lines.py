@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import takewhile
 from pathlib import Path
 
 import numpy as np
@@ -18,6 +19,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.causes.calls import Call, Miss
+from tracekit.analysis.causes.loggers import Loggers
 from tracekit.analysis.causes.sightings import Sighting
 from tracekit.base.arrays import Int64, isin
 from tracekit.english.labels import KEY_LABELS, MESSAGE_LABELS
@@ -69,6 +71,7 @@ class LineEvidence:
         self.trace = execution.trace
         self.files = files
         self._servers = servers_of(self.trace)
+        self._loggers = Loggers(files)
         self.paths = files.with_other_lines()
         self.found: list[tuple[Path, LineTable]] = []
         calls = [
@@ -276,8 +279,8 @@ class LineEvidence:
     ) -> str | None:
         """Returns who wrote a line.
 
-        That is the server whose file it is in, or that it names as its own, or else its file or
-        logger.
+        That is the server whose file it is in, or that it names as its own. Otherwise it is named
+        after its file, or after a name in its header that is not a mere logger.
         """
         if own := self._owners.get(path):
             return own
@@ -291,11 +294,17 @@ class LineEvidence:
         server = next((name for name in named if name and name not in self._owners.values()), None)
         if server:
             return server
+        if path in self._owners and len(self._owners) > 1:
+            return name_of_file(path)
+        writers = [name for name in header if name not in self._loggers]
         if path in self._owners:
-            return header[0] if header and len(self._owners) == 1 else name_of_file(path)
-        return next(
-            (name for name in (*header, *labels) if self.trace.process_code(name) < 0), None
-        )
+            return writers[0] if writers else name_of_file(path)
+        # After a process's name, a header names only parts of that process.
+        writers = list(takewhile(self._is_unknown, writers))
+        return next(filter(self._is_unknown, (*writers, *labels)), None)
+
+    def _is_unknown(self, name: str) -> bool:
+        return self.trace.process_code(name) < 0
 
     @cached_property
     def _owners(self) -> dict[Path, str | None]:

@@ -35,8 +35,10 @@ PEER = labelled(PEER_LABELS)
 SPEAKER = labelled(SPEAKER_LABELS)
 VALUE = labelled(VALUE_LABELS, r"[^\s,;]*\w")
 _STAMP = r"\d[\d:.,/TZ+-]*[:/-][\d:.,/TZ+-]*|\d{10,}[.\d]*"
+_ACCESS = r"\S+ - \S+ \[\d\d/\w{3}/\d{4}[^\]]*\]"
+"""How a line of an access log starts: with the client's address, its user and the time."""
 _HEADER = re.compile(
-    rf"\s*(?:(?:{_STAMP}|(?i:{'|'.join(word_list('levels'))})\b:?|[|:-](?=\s))"
+    rf"\s*(?:(?:{_ACCESS}|{_STAMP}|(?i:{'|'.join(word_list('levels'))})\b:?|[|:-](?=\s))"
     r"|\[(?P<bracket>[^\]=]*)\]:?|(?P<name>[\w.-]+)(?:\[\d+\])?(?:\s*\||:(?!\d)| - |\s+(?=[A-Z]{4,7}\b:? (?!\w+=))))"
 )
 """Matches one part of what a logging library writes before the message."""
