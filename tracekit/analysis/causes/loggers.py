@@ -61,7 +61,7 @@ class Loggers:
     @cached_property
     def _with_peers(self) -> set[str]:
         """The names that a message calls a server, that send to one, or that share a wording."""
-        names = set()
+        names: set[str] = set()
         writers_by_wording = defaultdict(list)
         wordings = mask(pa.array([line.message for line in self._first_lines], pa.string())).codes
         for line, wording in zip(self._first_lines, wordings.tolist(), strict=True):
