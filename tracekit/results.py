@@ -262,7 +262,7 @@ class CheckResult:
     common_cause: what the causes of its violations share:
         ``All 6 stale reads were served by replica-2.``
     position: among the violated checks of the run, the place of its first violation in causal
-        order, from 0.
+        order, from 0. The model that ``--expect`` names comes before the other models.
     consequence_of: the check whose violation led to this one's first, if the protocol links the
         two.
     later_than: the run's first violated check, if this one was violated later and is not known to

@@ -89,6 +89,13 @@ class Request:
         return frozenset[str]().union(*self.patterns.values())
 
     @cached_property
+    def expected_by_name(self) -> frozenset[str]:
+        """The check that ``--expect`` names, without the weaker models that it implies."""
+        return frozenset(
+            name for name in self.expected or () if self.expect in (name, name.partition(".")[2])
+        )
+
+    @cached_property
     def asked(self) -> frozenset[str]:
         """The checks that are named or expected."""
         return self.named | (self.expected or frozenset())

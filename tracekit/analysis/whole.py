@@ -142,7 +142,8 @@ def conclude(
         results = require_shown(results, execution)
     results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
     results = note_waived(request, results, execution)
-    results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
+    declared = execution.trace.run.broken_assumptions
+    results = assign_blame(results, execution, declared, request.expected_by_name)
     if execution.trace.run.is_described and "raft" in execution.topics:
         from tracekit.analysis.verdicts.next_lines import advise_next_lines
 

@@ -14,6 +14,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.statements import facts_of
 from tracekit.base.words import clean, count, listed, wrapped
+from tracekit.checks.consistency import ladder
 from tracekit.report.accounts import assumptions_block
 from tracekit.report.finding import (
     LABEL,
@@ -350,7 +351,7 @@ def _violated_blocks(
     causes = [
         check for check in violated if check.consequence_of not in names or check is violated[0]
     ]
-    in_full = causes[:1] if brief else causes
+    in_full = causes[:1] if brief else [one for one in causes if not _repeats(one, violated[0])]
     blocks = [
         _violated_block(check, style, width, 1 if brief else SHOWN_VIOLATIONS)
         for check in _drop_repeated_advice(in_full)
@@ -361,6 +362,14 @@ def _violated_blocks(
         *blocks,
         "\n".join(_brief_violated_block(check, style, width, names, above) for check in others),
     ]
+
+
+def _repeats(check: CheckResult, first: CheckResult) -> bool:
+    """Whether a check is a weaker model than the first one, and blames the same event."""
+    if check.check not in ladder.implied(first.check):
+        return False
+    culprits = [[one.culprit for one in result.violations[:1]] for result in (check, first)]
+    return culprits[0] == culprits[1]
 
 
 def _drop_repeated_advice(violated: Sequence[CheckResult]) -> list[CheckResult]:

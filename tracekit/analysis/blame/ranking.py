@@ -10,7 +10,7 @@ direct link shows that one violation led to another.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -49,13 +49,17 @@ MAX_SORTED = 200
 
 
 def assign_blame(
-    results: Sequence[CheckResult], execution: Execution, declared: Sequence[str]
+    results: Sequence[CheckResult],
+    execution: Execution,
+    declared: Sequence[str],
+    expected: Collection[str] = (),
 ) -> list[CheckResult]:
     """Sorts each check's violations, and fills in the fields that assign blame.
 
     These are `position`, `consequence_of`, `later_than` and `broken_assumption`.
 
     declared: the broken assumptions that the recorder knew of.
+    expected: the model that ``--expect`` names, which comes before the other models.
     """
     order = _Witnesses() if execution.trace.outline else _Recording(execution)
     broken_assumptions = [one for result in results for one in result.broken_assumptions]
@@ -68,24 +72,27 @@ def assign_blame(
     # A check that is only measured is not shown, so it cannot explain one that is.
     for required in (True, False):
         for result in _with_causes(
-            [result for result in violated if result.required is required], order
+            [result for result in violated if result.required is required], order, expected
         ):
             blamed[result.check] = replace(result, position=len(blamed))
     return [blamed.get(result.check, result) for result in results]
 
 
 def causes_first(checks: Iterable[CheckResult]) -> list[CheckResult]:
-    """Sorts checks for display: the violated ones in causal order, then the rest as they are."""
+    """Sorts checks for display: the violated ones by their position, then the rest as they are."""
     return sorted(
         checks,
         key=lambda check: (0, check.position) if check.verdict is Verdict.VIOLATED else (1, 0),
     )
 
 
-def in_causal_order(violations: Iterable[Violation]) -> list[Violation]:
+def in_causal_order(
+    violations: Iterable[Violation], expected: Collection[str] = ()
+) -> list[Violation]:
     """Sorts the violations that a followed run has shown at the same time.
 
-    They are sorted only as far as their witnesses order their checks.
+    They are sorted only as far as their witnesses order their checks. See `assign_blame` for
+    `expected`.
     """
     by_check: dict[str, list[Violation]] = {}
     for violation in violations:
@@ -93,7 +100,7 @@ def in_causal_order(violations: Iterable[Violation]) -> list[Violation]:
     results = [CheckResult(violations=tuple(some), check=name) for name, some in by_check.items()]
     return [
         violation
-        for result in _with_causes(results, _Witnesses())
+        for result in _with_causes(results, _Witnesses(), expected)
         for violation in result.violations
     ]
 
@@ -265,7 +272,9 @@ def _in_order(precedes: Bool, keys: Sequence[Any]) -> list[int]:
     return order
 
 
-def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[CheckResult]:
+def _with_causes(
+    results: Sequence[CheckResult], order: _Witnesses, expected: Collection[str] = ()
+) -> list[CheckResult]:
     """Sorts violated checks, causes first, and notes which each follows from or is later than."""
     if len(results) < 2:
         return list(results)
@@ -286,7 +295,8 @@ def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[Chec
         (r.check not in UNDATED, _is_at_end(r), t, rank(r.check))
         for r, t in zip(results, turns, strict=True)
     ]
-    first, *others = _in_order(precedes & ~precedes.T, keys)
+    causal_order = _in_order(precedes & ~precedes.T, keys)
+    first, *others = _put_expected_first(results, causal_order, expected)
 
     is_later = (culprit_precedes[first] | is_earlier[first]) & ~culprit_precedes[:, first]
     roots = {first: first}
@@ -297,6 +307,16 @@ def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[Chec
         later_than = results[first].check if is_later[k] and cause is None else None
         ordered.append(replace(results[k], consequence_of=cause, later_than=later_than))
     return ordered
+
+
+def _put_expected_first(
+    results: Sequence[CheckResult], order: list[int], expected: Collection[str]
+) -> list[int]:
+    """Moves the models that precede the expected one behind it. A protocol's rules stay ahead."""
+    end = next((at for at, k in enumerate(order) if results[k].check in expected), 0)
+    models = [k for k in order[:end] if family(results[k].check) in ladder.FAMILIES]
+    rules = [k for k in order[:end] if k not in models]
+    return [*rules, order[end], *models, *order[end + 1 :]]
 
 
 def _put_losses_first(results: Sequence[CheckResult], times: Sequence[int]) -> list[int]:

@@ -124,6 +124,7 @@ class Checker:
         self.horizon = horizon
         self.settings = config.settings(*(log.name for log in progress.logs))
         self.required: frozenset[str] = frozenset()
+        self.expected: frozenset[str] = frozenset()
         self.measuring: frozenset[str] = frozenset()
         self.ahead: set[str] = set()
         self.holding_back: dict[str, int] = {}
@@ -267,6 +268,7 @@ class Checker:
         self._size_groups(backlog, complete_sample)
 
         self.required = frozenset(required)
+        self.expected = request.expected_by_name
         deciding = self.required | (names & {LINEARIZABLE})
         options = replace(settings.options, listed=LISTED)
         return Job(

@@ -288,7 +288,7 @@ class Follower:
 
     def _print(self, violations: Iterable[Violation]) -> None:
         printed = self.checker.progress.printed
-        for violation in in_causal_order(violations):
+        for violation in in_causal_order(violations, self.checker.expected):
             id = id_of(violation)
             if id not in printed:
                 self.display.violation(violation, id)
