@@ -131,10 +131,31 @@ def test_help_shows_what_a_protocol_takes(name: str) -> None:
         assert f"--{setting}" in shown.output
 
 
-def test_the_page_of_mutants_shows_each_one_caught() -> None:
+def section_of_mutants(name: str) -> str:
     page = (Path(__file__).parents[2] / "docs/reference/mutants.md").read_text()
+    return page.partition(f"## {name}\n")[2].partition("\n## ")[0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "mutant"), MUTANTS)
+def test_the_documented_seed_violates_the_bold_check(
+    name: str, mutant: str, tmp_path: Path
+) -> None:
+    lines = section_of_mutants(name).splitlines()
+    titles, *rows = [line.strip("| ").split(" | ") for line in lines if line.startswith("| ")]
+    (cells,) = [row for row in rows if row[0].startswith(f"`{mutant}`,")]
+    (check,) = [title for title, cell in zip(titles, cells, strict=True) if "**" in cell]
+
+    path = str(tmp_path / "run.parquet")
+    command = ["simulate", name, "--mutant", mutant, "--seed", cells[-1], "-o", path]
+    assert CliRunner().invoke(tracekit_command, command).exit_code == 0
+    result = analyze(path, check=[check])
+    assert result[check].violations, f"the page is stale: python -m reference_impls.matrix {name}"
+
+
+def test_the_page_of_mutants_shows_each_one_caught() -> None:
     for name in NAMES:
-        part = page.partition(f"## {name}\n")[2].partition("\n## ")[0]
+        part = section_of_mutants(name)
         for mutant in protocols()[name].mutants:
             row = re.search(rf"^\| `{mutant.name}`, \d+ runs \|.*$", part, re.MULTILINE)
             assert row, (
