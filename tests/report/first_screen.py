@@ -47,6 +47,7 @@ LOOK = """async (id, drawn) => {
     sentence: isWhole(article.querySelector("h2")),
     steps: [...article.querySelectorAll(".story li")].map((item) => ({
       is_whole: isWhole(item),
+      is_cause: item.matches(".cause"),
       has_event: item.querySelector("small") !== null,
       is_culprit: item.matches(".stop") || /broken here/.test(item.querySelector(".blame")?.textContent),
     })),
@@ -73,7 +74,9 @@ def find_flaws(seen):
     if share < 0.5:
         yield f"the picture gets {share:.0%} of the window"
 
-    events = sum(step["has_event"] for step in seen["steps"])
+    # A picture of the clients has no place for a fault, or for the server that responded.
+    has_servers = seen["tab"] == "All processes"
+    events = sum(one["has_event"] and (has_servers or not one["is_cause"]) for one in seen["steps"])
     if len(set(seen["numbers"])) + seen["parts"] < min(events, MAX_STEPS):
         yield f"the picture shows only {sorted(set(seen['numbers']))} of {events} steps"
     for number, step in enumerate(seen["steps"], 1):

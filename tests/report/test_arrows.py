@@ -153,6 +153,7 @@ def test_density_bars_stay_clear_of_term_labels(tab: Tab, tmp_path: Path) -> Non
     write_report(*quiet(300), tmp_path / "page.html")
     tab.open(tmp_path / "page.html")
     tab.drawn()
+    tab.press("whole run")
     for height in (17, 22, 28, 35, 60):
         size = f"height: {18 + 3 * height}px; flex: none; min-height: 0 !important"
         tab.page.add_style_tag(content=f".live .lanes {{ {size} }}")

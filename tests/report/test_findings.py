@@ -75,7 +75,7 @@ def test_long_names_of_rules_fit_the_terminal() -> None:
 def test_a_page_lists_all_violations_or_says_how_many(total: int, listed: int) -> None:
     result = two_leaders(total)
     page = render_report(result, result.require_execution())
-    assert page.count(" data-turn>") == listed
+    assert page.count('<article id="raft.election-safety/') == listed
     assert (f"this report includes only {listed}" in page) == (listed < total)
 
 

@@ -68,8 +68,8 @@ def list_from_the_top(places, names):
 
 def test_every_kind_of_picture_is_tested_here():
     kinds = {path.stem for path in Path(html.__file__).parent.glob("static/families/*.js")}
-    # No sample has ids, so test_ids.py checks their first screen.
-    assert kinds - set(SAMPLE_OF) == {"stall", "beginning", "id"}
+    # No sample has these two, so test_ids.py and test_subjects.py check their first screens.
+    assert kinds - set(SAMPLE_OF) == {"stall", "beginning", "id", "values"}
 
 
 @pytest.mark.sweep(quick=2)
@@ -80,7 +80,7 @@ def test_each_kind_of_picture_fits(show, kind):
     findings = Report(result, result.require_execution()).data()["findings"]
     assert findings[seen["article"]]["moment"]["picture"] == kind
     assert (seen["tab"] == "All processes") == (kind in ("logs", "table", "ring", "cut"))
-    assert bool(seen["drawer"]) == (kind == "logs")
+    assert not seen["drawer"]
 
 
 @pytest.mark.slow
@@ -100,6 +100,7 @@ def test_the_difference_of_two_runs_fits(show, page):
 @pytest.mark.slow
 def test_a_story_with_the_lines_of_servers_fits(tab, show, tmp_path):
     show(tracekit.analyze(SplitStore(tmp_path, "prose").files, lines=CALLS))
+    tab.press("All processes")
     assert "Promoted to primary" in tab.places()
 
 
@@ -164,10 +165,12 @@ def test_the_lanes_of_the_story_come_first_and_the_others_unfold(tab, show):
 @pytest.mark.slow
 def test_the_list_and_the_drawer_give_their_room_to_the_picture(tab, show, page):
     seen = show(result_of("raft-lost-entry"))
+    tab.press("State")
+    with_drawer = look(tab, seen["article"])["picture"]
     tab.press("Findings (5)")
-    assert look(tab, seen["article"])["picture"] < seen["picture"]
+    assert look(tab, seen["article"])["picture"] < with_drawer < seen["picture"]
     tab.page.keyboard.type("cs")
-    assert look(tab, seen["article"])["picture"] > seen["picture"]
+    assert look(tab, seen["article"])["picture"] == seen["picture"]
 
     assert look(tab, "raft.leader-completeness/1")["drawer"] == 0
     tab.page.wait_for_url(re.compile("panes=&"))
@@ -180,6 +183,7 @@ def test_the_list_and_the_drawer_give_their_room_to_the_picture(tab, show, page)
 @pytest.mark.slow
 def test_the_drawer_leaves_out_a_table_while_it_is_empty(tab, show):
     show(result_of("raft-lost-entry"))
+    tab.press("State")
     assert "Calls" in {table for table, _, _ in read_panel(tab)}
     navigate(tab, "run?at=n1:0&panes=State")
     assert {table for table, _, _ in read_panel(tab)} == {"Raft", "Clocks"}
@@ -291,7 +295,8 @@ def test_a_fault_is_not_drawn_on_a_client(tab, show, fault, fields, lane):
     script.event("nemesis", "fault", f"{fault}-end", **fields)
     call("c2", "read", 1, "n2")
     result = tracekit.analyze(script.builder.build(), complete=True)
-    show(result)
+    assert show(result)["tab"] == "History"
     assert result.violations[0].story[1].event == "nemesis:0"
+    tab.press("All processes")
     places = tab.places()
     assert places["2"][1] == places[lane][1]

@@ -88,7 +88,7 @@ def test_the_first_violation_is_open_with_its_story(open_page: Any) -> None:
 def test_keys_go_through_findings_and_steps_and_back_works(open_page: Any) -> None:
     seen = open_page("figure8")
     page = seen.page
-    page.keyboard.press("n")
+    page.keyboard.press("N")
     seen.drawn("raft.commit-current-term/2")
     page.keyboard.press("ArrowRight")
     assert page.locator(".story li.current:visible").inner_text().startswith("n3 send")

@@ -181,7 +181,7 @@ class _History:
         longest = ends[order_by(position[ends[:, 0]] - position[ends[:, 1]])[:1]]
         calls = map(self.run.names.find_call, self.rows[self.steps].tolist())
         causes = np.flatnonzero(isin(self.rows, [row for row in calls if row is not None]))
-        anchors = concat(self.steps, causes, longest.ravel())
+        anchors = np.concatenate([self.steps, causes, longest.ravel()])
         return _find_nearest(anchors if len(anchors) else np.array([count - 1]), count)
 
     def _look_up(self, latest: Int64, at: int) -> int:

@@ -271,7 +271,7 @@ export class Report {
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
     viewport.clock = this.finding.clock ?? null;
-    viewport.stretch = chooseStretch(this.finding, run.events);
+    viewport.stretch = view.has("cut") ? null : chooseStretch(this.finding, run.events);
     this.kept = chooseKeptEvents(this.finding, run.events);
     viewport.kept = showsAllEvents(view) ? null : this.kept;
     const hasLogs = this.data.state.tables.some((/** @type {any} */ table) => table.logs);
