@@ -19,7 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import order_by
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Link, Statement, Why
 from tracekit.base.threads import parallel_map
 from tracekit.base.words import count
 from tracekit.checks.consistency.causal.certificate import Lists, omission, order_of_writes, views
@@ -45,6 +45,7 @@ from tracekit.checks.consistency.session_history import (
     advise_budget,
 )
 from tracekit.execution import STEPS_PER_SECOND, Budget, Execution, Options
+from tracekit.history.operations import Outcome
 from tracekit.results import Violation
 
 MAX_SATURATED = 2_000_000
@@ -226,15 +227,28 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
             [(read, write)],
             [(write, read, READS_FROM)],
         )
-    if who == history.who(operation_of[read]):
-        known = "it had already"
-    else:
-        known = f"it already knew that {who} had"
-    if source < 0:
-        text = f"{saw}, but {known} written {history.value(operation_of[write])}."
-        return builder.pair("WriteCOInitRead", text, [(write, read)])
 
-    text = f"{saw}, but {known} replaced it with {history.value(operation_of[write])}."
+    newer = history.value(operation_of[write])
+    change = f"written {newer}" if source < 0 else f"replaced it with {newer}"
+    outcome = history.operations.outcome
+    end = history.operations.end
+    if (
+        outcome[operation_of[write]] != Outcome.OK
+        or end[operation_of[write]] > end[operation_of[read]]
+    ):
+        # The write had not finished, so only a read of it shows that it took effect.
+        hops, _ = builder.path(write, read, len(order.edges))
+        for _, reader, reason in hops[:1]:
+            if reason.code is Link.READS_FROM:
+                who = history.who(operation_of[reader])
+                change = f"read the newer value {newer}"
+
+    if who == history.who(operation_of[read]):
+        text = f"{saw}, but it had already {change}."
+    else:
+        text = f"{saw}, but it already knew that {who} had {change}."
+    if source < 0:
+        return builder.pair("WriteCOInitRead", text, [(write, read)])
     return builder.pair(
         "WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)]
     )

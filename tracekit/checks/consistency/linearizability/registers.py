@@ -370,7 +370,7 @@ def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> V
         ):
             return subhistories.history.unwritten(operation)
         if steps := _overwrite_chain(prefix, clusters, read, skew):
-            return _describe_stale_read(prefix, clusters, steps, operation)
+            return _describe_stale_read(prefix, clusters, steps, operation, skew)
 
     last = _last_to_complete(subhistories)
     text = f"No order of the values of {subhistories.history.object_name(last)} explains the reads."
@@ -482,7 +482,11 @@ def _overwrite_chain(
 
 
 def _describe_stale_read(
-    subhistories: Subhistories, clusters: Clusters, steps: list[tuple[int, int]], read: int
+    subhistories: Subhistories,
+    clusters: Clusters,
+    steps: list[tuple[int, int]],
+    read: int,
+    skew: int,
 ) -> Violation:
     """Describes a stale read.
 
@@ -498,9 +502,14 @@ def _describe_stale_read(
     overwriter = writer_of(steps[0][0])
     who = history.who(op[overwriter])
     newer = history.value(op[overwriter])
-    subject = "it" if who == history.who(read) else who
     read_initial = len(steps) == 1 or writer_of(steps[-1][0]) < 0
     change = f"written {newer}" if read_initial else f"replaced it with {newer}"
+    proof, stale_read = steps[0]
+    if proof != overwriter and not _before(subhistories, stale_read, skew)[overwriter]:
+        # The write had not finished, so only a read of it shows that it took effect.
+        who = history.who(op[proof])
+        change = f"read the newer value {newer}"
+    subject = "it" if who == history.who(read) else who
     text = f"{history.did(read)}, but {subject} had already {change}."
 
     # If other operations show when the newer value was there, the order is spelled out.

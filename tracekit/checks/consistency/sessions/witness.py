@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable_value
+from tracekit.base.words import count
 from tracekit.checks.consistency.history import READS_FROM, Tie, contradiction
 from tracekit.checks.consistency.session_history import SessionHistory
 from tracekit.checks.consistency.sessions.order import Axiom, Constraints
 from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
 
+MAX_CLAUSES = 4
 MAX_WRITES = 10
 """The most writes of a cycle that are shown. The sentence gives the total."""
 
@@ -37,16 +41,24 @@ def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -
 def cycle_of_writes(history: SessionHistory, constraints: Constraints, edges: Int64) -> Violation:
     """The violation for a cycle of writes, each of which must precede the next."""
     steps = _steps(history, constraints, edges)
-    more = [f"{len(steps) - 4} more steps"] if len(steps) > 4 else []
-    clauses = [step.why(history) for step in steps[:4]] + more
-    text = contradiction(clauses, "no single order of the writes allows that")
     guarantees = [
         axiom.name.lower().replace("_", "-") for axiom in sorted({step.axiom for step in steps})
     ]
     ties = [tie for step in steps[:MAX_WRITES] for tie in step.ties()]
-    return _violation(
-        history, "write-order-cycle", text, ties, {"writes": len(steps), "guarantees": guarantees}
+    violation = _violation(
+        history, "write-order-cycle", "", ties, {"writes": len(steps), "guarantees": guarantees}
     )
+
+    # A long cycle is told up to the read that the witness blames.
+    end = MAX_CLAUSES
+    for number, step in enumerate(steps[:MAX_WRITES], 1):
+        if step.read >= 0 and history.event(step.read, completed=True) == violation.culprit:
+            end = max(end, number)
+    clauses = [step.why(history) for step in steps[end - MAX_CLAUSES : end]]
+    if len(steps) > MAX_CLAUSES:
+        clauses.append(count(len(steps) - MAX_CLAUSES, "more step"))
+    text = contradiction(clauses, "no single order of the writes allows that")
+    return replace(violation, summary=text)
 
 
 @immutable_value

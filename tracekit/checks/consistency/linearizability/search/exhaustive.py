@@ -235,6 +235,14 @@ def _describe_stuck(
         if len(shown) == 1 and actions.calls is None:
             # The earlier state contradicts it, so show the last writes of that state.
             shown = _last_writes(subhistories, possible_states, stuck.entry, 1) + shown
+        elif actions.calls is None:
+            # The summary and the steps must name the same values.
+            unshown = [state for state in possible_states if state not in actions.effect[shown]]
+            replaced = _say_what_replaced(subhistories, shown, stuck.entry) if unshown else None
+            if replaced:
+                summary = replaced
+            else:
+                shown = _last_writes(subhistories, unshown, stuck.entry, 1) + shown
         ties = _ties(subhistories, shown)
 
     return history.violation(
@@ -270,6 +278,31 @@ def _say_why_stuck(subhistories: Subhistories, stuck: Stuck) -> str:
     if stuck.open or len(stuck.values) > 1:
         why += " in every order that explains the other responses"
     return f"{history.did(operation)}, but {why}."
+
+
+def _say_what_replaced(subhistories: Subhistories, shown: Sequence[int], read: int) -> str | None:
+    """Names a shown write that finished before a read, and after all writes of the read's value."""
+    actions = subhistories.actions
+    history = subhistories.history
+    key = subhistories.key[read]
+    wanted = actions.equals[read]
+    may_explain = (subhistories.key == key) & (actions.start <= actions.end[read])
+    sources = np.flatnonzero(may_explain & isin(actions.effect, [wanted, COMPUTED]))
+    if actions.effect[read] != ANY or wanted == ANY or not len(sources):
+        return None
+
+    is_unique = len(sources) == 1 and subhistories.initial[key] not in (wanted, ANY)
+    for write in reversed(shown):
+        if actions.effect[write] in (ANY, COMPUTED) or actions.end[write] >= actions.start[read]:
+            continue
+        swaps_it = is_unique and actions.equals[write] == wanted and write not in sources
+        if swaps_it or (actions.end[sources] < actions.start[write]).all():
+            who = history.who(actions.operation[write])
+            subject = "it" if who == history.who(actions.operation[read]) else who
+            newer = actions.values.text(int(actions.effect[write]))
+            saw = history.did(actions.operation[read])
+            return f"{saw}, but {subject} had already replaced it with {newer}."
+    return None
 
 
 def _list_stuck_facts(
