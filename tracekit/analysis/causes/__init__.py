@@ -10,6 +10,8 @@ This runs after the checks, and only if there is a violation. It never changes a
     lines.py          the same in the lines of logs that gave no events
     spans.py          the same in spans
     story.py          puts these sightings in order, and words the cause
+    merges.py         whether a server's merge dropped the write
+    dependencies.py   the write that a server applied before one that it depends on
     disturbances.py   the faults, restarts and elections in between
     nearby_faults.py  the faults of a server before and after its response
     responders.py     the servers and faults of lost writes, queues, locks and transactions

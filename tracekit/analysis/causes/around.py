@@ -23,6 +23,8 @@ from tracekit.results import Violation
 # How many elections, and how many faults, are listed on each side of the result.
 MAX_BEFORE = 3
 MAX_AFTER = 1
+OWN_MISTAKES = ("dropped-write", "early-write")
+"""The causes that no election or fault excuses, so none is listed."""
 
 
 class Nearby(NamedTuple):
@@ -74,6 +76,8 @@ def find_surroundings(
     times = np.array([(one.time, one.until, one.is_election) for one in candidates], np.int64)
     surroundings = {}
     for name, violation in violations.items():
+        if violation.cause and violation.cause.code in OWN_MISTAKES:
+            continue
         rows = _find_call(violation, execution)
         if not len(rows) or not run.clock.has(rows).all():
             continue

@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Collection
 from dataclasses import KW_ONLY
 from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Link, code_of
+from tracekit.checks.consistency.session_history import CAUSES
+from tracekit.english.calls import REGISTER_WRITES
 from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome
 from tracekit.history.sessions import READS
-from tracekit.inputs.recognize.mentions import MAX_LENGTH
+from tracekit.inputs.recognize.mentions import MAX_LENGTH, token
 from tracekit.order.precedence.real_time import physical_clock
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, matching
@@ -56,6 +60,11 @@ class Call:
         if isinstance(self.value, str):
             return self.value
         return json.dumps(self.value)
+
+    @property
+    def overwrites(self) -> bool:
+        """Whether it replaces its key's value, unlike an append or an increment."""
+        return self.f in REGISTER_WRITES.split("|")
 
 
 @immutable
@@ -107,17 +116,60 @@ def miss_of(violation: Violation, execution: Execution) -> Miss | None:
     earlier = [one for one in reversed(witness[:-1]) if one is not None and key[one] == read_key]
     writes = [one for one in earlier if history.is_write[one]]
     writes += [write for write in map(history.source, earlier) if write is not None]
-    lacking = [call for call in map(history.call, writes[:MAX_WRITES]) if not _reflects(read, call)]
+    lacking = [call for call in map(history.call, writes[:MAX_WRITES]) if not reflects(read, call)]
 
-    # A write that the violation's own sentence names comes first.
-    words = re.findall(r"[^\s,.:]+", violation.summary)
-    named = [call for call in lacking if call.text in words]
+    # A write that the violation names comes first, above all in its first sentence.
+    headline = violation.summary.partition(". ")[0]
+    named = [
+        call for text in (headline, violation.summary) for call in lacking if is_named(call, text)
+    ]
     missed = next(iter(named or lacking), None)
     source = history.source(witness[-1])
     return Miss(read, missed, None if source is None else history.call(source))
 
 
-def _reflects(read: Call, write: Call) -> bool:
+def is_named(write: Call, text: str) -> bool:
+    """Whether a sentence has a write's value."""
+    spellings = (write.text, json.dumps(write.value, ensure_ascii=False, separators=(",", ":")))
+    return any(re.search(token(spelling), text) for spelling in spellings if spelling)
+
+
+def is_written(value: Any, write: Call, execution: Execution) -> bool:
+    """Whether some call writes a value to the key of a write."""
+    history = execution.derive(_History)
+    operation = history.operation(execution.trace.event(write.invoke))
+    return operation is not None and len(history.writes_of(operation, value)) > 0
+
+
+class Witness:
+    """The calls of a violation, and the order that its edges put them in."""
+
+    def __init__(self, violation: Violation, execution: Execution) -> None:
+        self._history = history = execution.derive(_History)
+        self._edges = violation.edges
+        operations = {event.event: history.operation(event.event) for event in violation.events}
+        self._operations = {name: one for name, one in operations.items() if one is not None}
+        calls = {name: history.call(one) for name, one in self._operations.items()}
+        self._names = {call.invoke: name for name, call in calls.items()}
+        self.reads = [call for call in calls.values() if call.f in READS]
+        self.writes = [call for call in calls.values() if call.f not in READS]
+
+    def source(self, read: Call) -> Call | None:
+        """The only write of the value that a read returned."""
+        source = self._history.source(self._operations[self._names[read.invoke]])
+        return None if source is None else self._history.call(source)
+
+    def precedes(self, first: Call, second: Call, links: Collection[Link] = CAUSES) -> bool:
+        """Whether such edges lead from one call to another. The default gives causal order."""
+        edges = [edge for edge in self._edges if code_of(edge.reason) in links]
+        reached: set[str] = set()
+        newest = {self._names.get(first.invoke, "")}
+        while newest := {edge.end for edge in edges if edge.start in newest} - reached:
+            reached |= newest
+        return self._names.get(second.invoke) in reached
+
+
+def reflects(read: Call, write: Call) -> bool:
     """Whether a read's result may have a write in it."""
     if isinstance(read.value, list) and not isinstance(write.value, list):
         return (write.value in read.value) != (write.f == "remove")
@@ -153,20 +205,19 @@ class _History:
         returned = self.operations.returned
         if not self.is_read[read] or returned is None or returned.at(read) is None:
             return None
-        writes = self._writes_of(read, _parse(returned.at(read)))
+        writes = self.writes_of(read, parse_value(returned.at(read)))
         return int(writes[0]) if len(writes) == 1 else None
 
-    def _writes_of(self, operation: int, value: Any) -> Int64:
+    def writes_of(self, operation: int, value: Any) -> Int64:
         """The calls that write a value to an operation's key, also as the new value of a cas."""
         key = self.operations.keys[0]
-        invoked = self.operations.invoked
-        if invoked is None:
-            return np.empty(0, np.int64)
-        writes = np.flatnonzero(self.is_write & (key == key[operation]) & invoked.filled)
-        if invoked.texts is None:
-            return writes[invoked.array[writes] == value] if isinstance(value, int) else writes[:0]
-        text = re.escape(json.dumps(value, ensure_ascii=False, separators=(",", ":"))[:MAX_LENGTH])
-        return writes[matching(invoked.texts.take(invoked.array[writes]), rf"^{text}$|,{text}\]$")]
+        is_candidate = self.is_write & (key == key[operation])
+        # A call that is logged in one line has its value only in the completion.
+        is_invoked = self.operations.invoke >= 0
+        return concat(
+            _having(self.operations.invoked, value, is_candidate & is_invoked),
+            _having(self.operations.returned, value, is_candidate & ~is_invoked),
+        )
 
     def call(self, number: int) -> Call:
         all_ = self.operations
@@ -176,7 +227,7 @@ class _History:
         last = completion if completion >= 0 else invoke
         f, key = (None if column is None else column.at(number) for column in (all_.f, all_.key))
         values = all_.returned if self.is_read[number] or invoke < 0 else all_.invoked
-        value = _parse(None if values is None else values.at(number))
+        value = parse_value(None if values is None else values.at(number))
         is_unique = is_alone = False
         if self.is_write[number]:
             rivals = self.is_write & (all_.keys[0] == all_.keys[0][number])
@@ -184,7 +235,7 @@ class _History:
             is_alone = int((rivals & overlaps).sum()) == 1
             if f == "cas" and isinstance(value, list) and len(value) == 2:
                 value = value[1]
-            is_unique = value is not None and len(self._writes_of(number, value)) <= 1
+            is_unique = value is not None and len(self.writes_of(number, value)) <= 1
 
         start = time_at(self.trace, first)
         end = time_at(self.trace, last)
@@ -201,7 +252,19 @@ class _History:
         )
 
 
-def _parse(value: Any) -> Any:
+def _having(values: Column | None, value: Any, among: Bool) -> Int64:
+    """Those of some operations whose value is the given one, or a list that ends with it."""
+    if values is None:
+        return np.empty(0, np.int64)
+    rows = np.flatnonzero(among & values.filled)
+    if values.texts is None:
+        return rows[values.array[rows] == value] if isinstance(value, int) else rows[:0]
+    text = re.escape(json.dumps(value, ensure_ascii=False, separators=(",", ":"))[:MAX_LENGTH])
+    return rows[matching(values.texts.take(values.array[rows]), rf"^{text}$|,{text}\]$")]
+
+
+def parse_value(value: Any) -> Any:
+    """The value that a cell spells in JSON, or else the cell as it is."""
     try:
         return json.loads(value) if isinstance(value, str) else value
     except (ValueError, RecursionError):

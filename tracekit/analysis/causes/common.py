@@ -10,6 +10,7 @@ from tracekit.analysis.causes.disturbances import Disturbances, affects
 from tracekit.base.arrays import Int64, concat
 from tracekit.base.words import listed
 from tracekit.checks.consistency import session_history
+from tracekit.checks.consistency.ladder import LINEARIZABLE, implied
 from tracekit.checks.consistency.staleness.measure import staleness_of
 from tracekit.checks.consistency.tally import has_tally
 from tracekit.execution import Execution
@@ -20,16 +21,21 @@ MAX_COMPARED = 10**8
 """Faults times stale reads. Beyond it, only the first faults are looked at."""
 
 
+def allows_staleness(check: CheckResult) -> bool:
+    """Whether the model that a check's violations break lets a read lag behind in real time."""
+    return (check.implied_by or check.check) in implied(LINEARIZABLE)
+
+
 def common_cause(check: CheckResult, execution: Execution) -> str:
     """A sentence about all stale reads of the run, or else about the listed violations.
 
-    Empty if there is only one.
+    Empty if there is only one. Stale reads are not counted where they are legal.
     """
     causes = [violation.cause for violation in check.violations if violation.cause]
     # No single response of a cycle of transactions is the wrong one.
     if not causes or has_tally(check) or check.check.startswith("isolation."):
         return ""
-    invokes, completions = _stale_reads(execution)
+    invokes, completions = _stale_reads(check, execution)
     if execution.trace.find(check.violations[0].culprit or "") in completions.tolist():
         names, codes = _servers(execution, invokes, completions)
         if len(codes) > 1 and (codes >= 0).all():
@@ -49,9 +55,9 @@ def common_cause(check: CheckResult, execution: Execution) -> str:
     return f"{_served_by(Counter(cause.server for cause in causes), noun)}."
 
 
-def _stale_reads(execution: Execution) -> tuple[Int64, Int64]:
+def _stale_reads(check: CheckResult, execution: Execution) -> tuple[Int64, Int64]:
     """The rows of the invocations and completions of the reads that were certainly behind."""
-    if not session_history.applies(execution) or execution.trace.outline:
+    if allows_staleness(check) or not session_history.applies(execution) or execution.trace.outline:
         return np.empty(0, np.int64), np.empty(0, np.int64)
     staleness = execution.derive(staleness_of)
     reads = staleness.reads[staleness.stale]

@@ -5,6 +5,7 @@ It matches them by messages, request ids, update ids, or key and value.
 
 from __future__ import annotations
 
+import re
 from functools import cached_property
 
 import numpy as np
@@ -58,9 +59,10 @@ class Events:
         """The events that name the write or its update, and the receives of messages that do."""
         if not self.at_server.any():
             return []
-        named = np.concatenate(
-            [self._with_request_id(write), self._with_value(write), self._deliveries(write)]
-        )
+        deliveries = self._deliveries(write)
+        if not len(deliveries):
+            deliveries = self._deliveries_of_value(write)
+        named = np.concatenate([self._with_request_id(write), self._with_value(write), deliveries])
         send_of = self.execution.happens_before.messages.send_of
         sent = named[self.trace.kind[named] == Kind.SEND]
         rows = np.unique(concat(named, np.flatnonzero(isin(send_of, sent))))
@@ -191,6 +193,26 @@ class Events:
         for name in (*COMMANDS, *STORED, "name", *own):
             named |= self._has_text(name, write)
         return np.flatnonzero(named & self.at_server)
+
+    def _deliveries_of_value(self, write: Call) -> Int64:
+        """The deliveries after which a replica holds a write's value."""
+        if not write.is_unique or not write.overwrites or write.text is None:
+            return np.empty(0, np.int64)
+        holds = self.trace.named("replica.deliver") & self._equals("replica.value", write.text)
+        if write.key is not None:
+            holds &= self._equals("replica.key", write.key)
+        return np.flatnonzero(holds)
+
+    def _equals(self, name: str, text: str) -> Bool:
+        """Which events have a field that is this text or number, with or without quotes."""
+        column = self.trace.get(name)
+        if column is None:
+            return np.zeros(len(self.trace), np.bool_)
+        if column.texts is None:
+            codes = [int(text)] if re.fullmatch(r"-?\d{1,18}", text) else []
+        else:
+            codes = [column.code(text), column.code(f'"{text}"')]
+        return column.filled & isin(column.array, codes)
 
     def _has_text(self, name: str, write: Call) -> Bool:
         column = self.trace.columns.get(name)

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import chain
 
-from tracekit.analysis.causes.calls import Miss, miss_of
-from tracekit.analysis.causes.common import common_cause
+from tracekit.analysis.causes.calls import Miss, Witness, is_named, miss_of
+from tracekit.analysis.causes.common import allows_staleness, common_cause
+from tracekit.analysis.causes.dependencies import Suspect, find_early_write, list_suspects
 from tracekit.analysis.causes.events import Events
 from tracekit.analysis.causes.responders import name_responders
 from tracekit.analysis.causes.sightings import Evidence
-from tracekit.analysis.causes.story import cause_of
+from tracekit.analysis.causes.story import start_story
 from tracekit.checks.consistency.tally import is_tally
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
-from tracekit.results import CheckResult
+from tracekit.results import Cause, CheckResult, Violation
 from tracekit.vocabulary.span import SPAN_ID
 
 MAX_CAUSES = 30
@@ -44,9 +46,19 @@ def with_causes(
     }
     single = [one for one in violations if not is_tally(one) and id(one) not in of_isolation]
     misses = [(violation, miss) for violation in single if (miss := miss_of(violation, execution))]
-    evidence = _evidence([miss for _, miss in misses], execution, files) if misses else []
+    may_lag = {id(one) for check in chosen if allows_staleness(check) for one in check.violations}
+    suspects = {
+        id(one): list_suspects(Witness(one, execution)) for one, _ in misses if id(one) in may_lag
+    }
+    sought = [miss for _, miss in misses]
+    for suspect in chain.from_iterable(suspects.values()):
+        sought += [suspect.miss, replace(suspect.miss, write=suspect.dependent)]
+    evidence = _evidence(sought, execution, files) if misses else []
     causes = {
-        id(violation): cause_of(violation, miss, evidence, execution) for violation, miss in misses
+        id(violation): _find_cause(
+            violation, miss, suspects.get(id(violation)), evidence, execution
+        )
+        for violation, miss in misses
     }
     if "replica.server" in execution.trace:
         causes |= {
@@ -63,6 +75,26 @@ def with_causes(
         for check in checks
     ]
     return [replace(check, common_cause=common_cause(check, execution)) for check in explained]
+
+
+def _find_cause(
+    violation: Violation,
+    miss: Miss,
+    suspects: Sequence[Suspect] | None,
+    evidence: Sequence[Evidence],
+    execution: Execution,
+) -> Cause | None:
+    """What the servers did.
+
+    suspects: None unless the model allows stale reads.
+    """
+    if suspects and (cause := find_early_write(violation, suspects, evidence, execution)):
+        return cause
+    may_lag = suspects is not None
+    if may_lag and miss.write and not is_named(miss.write, violation.summary):
+        miss = replace(miss, write=None)  # The summary is about other writes of a long witness.
+    story = start_story(violation, miss, evidence, execution)
+    return story.cause(*story.tell(evidence, may_lag=may_lag)) if story else None
 
 
 def _evidence(misses: Sequence[Miss], execution: Execution, files: LogFiles) -> list[Evidence]:

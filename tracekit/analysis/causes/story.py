@@ -11,14 +11,16 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from typing import Any
 
-from tracekit.analysis.causes.calls import Call, Miss, server_at, time_at
+from tracekit.analysis.causes.calls import Call, Miss, Witness, server_at, time_at
 from tracekit.analysis.causes.disturbances import Disturbances
 from tracekit.analysis.causes.events import Events
+from tracekit.analysis.causes.merges import find_kept
 from tracekit.analysis.causes.nearby_faults import NearbyFaults
 from tracekit.analysis.causes.sightings import Evidence, Sighting
 from tracekit.base.locations import parse_event
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import duration, listed, shorten
+from tracekit.checks.consistency.session_history import CAUSES
 from tracekit.execution import Execution
 from tracekit.inputs.recognize.server_line import Stage
 from tracekit.results import Cause, Edge, Violation, WitnessEvent
@@ -47,22 +49,20 @@ class Order(Enum):
     UNKNOWN = auto()
 
 
-def cause_of(
+def start_story(
     violation: Violation, miss: Miss, evidence: Sequence[Evidence], execution: Execution
-) -> Cause | None:
-    """What the servers did, or None if the recording does not even show who served the read."""
+) -> Story | None:
+    """A story without steps, or None if the recording does not even show who served the read."""
     server = server_at(execution.trace, miss.read.completion)
     served = next(filter(None, (one.serving(miss.read, server) for one in evidence)), None)
     server = served.server if served else server
     if server is None:
         return None
-    story = _Story(violation, miss, execution, server, served)
-    code, summary = story.tell(evidence)
-    return story.cause(code, summary)
+    return Story(violation, miss, execution, server, served)
 
 
 @dataclass
-class _Story:
+class Story:
     """The steps that a cause adds to a witness, before and after the read."""
 
     violation: Violation
@@ -77,8 +77,11 @@ class _Story:
     unmapped: dict[str, Mapping[str, Any]] = field(default_factory=dict)
     involved: set[str] = field(default_factory=set)
 
-    def tell(self, evidence: Sequence[Evidence]) -> tuple[str, str]:
-        """Adds the steps, and returns the code and the summary."""
+    def tell(self, evidence: Sequence[Evidence], *, may_lag: bool = False) -> tuple[str, str]:
+        """Adds the steps, and returns the code and the summary.
+
+        may_lag: the model allows stale reads, so a fault that only delays a write is not a cause.
+        """
         write = self.miss.write
         if write is None:
             return "server", f"{self.server} served the read."
@@ -100,13 +103,15 @@ class _Story:
             or self._by_participants(write)
             or ("server", f"{self.server} served the read.")
         )
+        if code == "dropped-write":  # No fault made the merge choose.
+            return code, summary
         sentences = [summary]
         writer = self._find_writer(write) if code == "server" else None
         if writer:
             sentences.append(f"{writer} acknowledged {self.write}.")
             self.involved.add(writer)
-        faults = self._describe_disturbances(write, has_restarted=code == "restart")
-        if writer and not faults:
+        faults = self._describe_disturbances(write, code == "restart", may_lag)
+        if writer and not faults and not may_lag:
             faults += self._describe_last_fault(writer, write.completion, "that acknowledgment")
             faults += self._describe_last_fault(
                 self.server, self.miss.read.completion, "its response"
@@ -114,12 +119,18 @@ class _Story:
         return code, " ".join([*sentences, *faults])
 
     def _find_writer(self, write: Call) -> str | None:
-        """The server that acknowledged a write, unless it also served the read."""
+        """The server that acknowledged a write, unless it also served the read.
+
+        None if the write was still pending when the read ended.
+        """
         trace = self.execution.trace
+        end = self.miss.read.end
+        if write.end is not None and end is not None and write.end > end:
+            return None
         writer = server_at(trace, write.completion)
         return writer if trace.kind[write.completion] == Kind.OK and writer != self.server else None
 
-    def _describe_disturbances(self, write: Call, has_restarted: bool) -> list[str]:
+    def _describe_disturbances(self, write: Call, has_restarted: bool, may_lag: bool) -> list[str]:
         """Adds the faults and elections since the write began, and returns sentences on them."""
         disturbances = self.execution.derive(Disturbances)
         sentences = []
@@ -131,6 +142,8 @@ class _Story:
         phases = disturbances.by_phase(write, self.miss.read, {self.server, *self.involved})
         for when, some in phases.items():
             news = [one for one in some if one.row != election]
+            if may_lag:
+                news = [one for one in news if one.down]
             if has_restarted:  # The summary already implies that the server was down.
                 news = [one for one in news if one.down != self.server]
             for one in news:
@@ -149,7 +162,7 @@ class _Story:
     def write(self) -> str:
         """``the write of 208``."""
         assert self.miss.write is not None, "only a missed write is followed"
-        return _name(self.miss.write)
+        return name_write(self.miss.write)
 
     # What the server had
 
@@ -159,7 +172,9 @@ class _Story:
         """The server recorded the write: too late, or in time."""
         first = own[0]
         applied = next((one for one in own if one.stage is Stage.APPLIED), None)
-        order = self._order(first)
+        if applied and self.order(applied) is not Order.AFTER and (drop := self._drop(applied)):
+            return drop
+        order = self.order(first)
         if order is Order.UNKNOWN:
             return None
 
@@ -170,13 +185,14 @@ class _Story:
                 "late-write",
                 f"{self.server} served the read {self._gap(first)}before {self._did(first)}.{took}",
             )
-        if applied and applied is not first and self._order(applied) is Order.AFTER:
+        if applied and applied is not first and self.order(applied) is Order.AFTER:
             self._add(first)
             self._add(applied, is_late=True)
             when = f"{self._gap(applied)}after it served the read"
+            verb = "merged" if self._kept(applied) else "applied"
             return (
                 "applied-late",
-                f"{self.server} had received {self.write}, but applied it only {when}.",
+                f"{self.server} had received {self.write}, but {verb} it only {when}.",
             )
 
         assert self.miss.write is not None, "only a missed write is followed"
@@ -191,10 +207,36 @@ class _Story:
                 f"{self.server} had received {self.write}, but no record shows that it applied it.",
             )
 
-        had = applied if applied and self._order(applied) is Order.BEFORE else first
+        had = applied if applied and self.order(applied) is Order.BEFORE else first
         self._add(had)
         code, loss = self._loss(source, had)
         return code, f"{self.server} served the read {self._gap(had)}after {self._did(had)}.{loss}"
+
+    def _drop(self, delivery: Sighting) -> tuple[str, str] | None:
+        """The server merged the write, but kept the value that the read returned."""
+        write = self.miss.write
+        older = self.miss.source
+        kept = self._kept(delivery)
+        if write is None or kept != (self.miss.read.text or "nil"):
+            return None
+        self._add(delivery)
+        dropped = f"{self.server}'s merge dropped {self.write}"
+        value = shorten(kept, 30)
+        witness = Witness(self.violation, self.execution)
+        if older and witness.precedes(older, write):
+            why = "is causally later"
+        elif older and witness.precedes(older, write, (*CAUSES, Link.REAL_TIME)):
+            why = "started later"
+        else:
+            return "dropped-write", f"{dropped} and kept {value}."
+        return "dropped-write", (
+            f"{dropped} and kept the older {value}, although {self.write} {why}. "
+            "Check the rule that picks the winning write."
+        )
+
+    def _kept(self, one: Sighting) -> str | None:
+        write = self.miss.write
+        return find_kept(one, write, self.miss, self.execution) if write else None
 
     def _loss(self, source: Evidence, had: Sighting) -> tuple[str, str]:
         """What may have taken a write away again before the read."""
@@ -214,12 +256,12 @@ class _Story:
                 older
                 and is_later
                 and one.position > had.position
-                and self._order(one) is Order.BEFORE
+                and self.order(one) is Order.BEFORE
             ):
                 self._add(one, older)
                 return (
                     "overwritten",
-                    f" In between, it applied {_name(older)}, which the read returned.",
+                    f" In between, it applied {name_write(older)}, which the read returned.",
                 )
         return "had-write", ""
 
@@ -266,6 +308,8 @@ class _Story:
         )
 
     def _did(self, one: Sighting) -> str:
+        if self._kept(one):
+            return f"it merged {self.write}"
         return ARRIVAL.get(one.stage, "it first recorded {write}").replace("{write}", self.write)
 
     # Order and time
@@ -299,7 +343,8 @@ class _Story:
         is_ahead = min(filter(None, returned), default=read.end) > read.end + bound
         return None if is_behind or is_ahead else bound
 
-    def _order(self, one: Sighting) -> Order:
+    def order(self, one: Sighting) -> Order:
+        """When the server recorded something, relative to the read."""
         if self.served and self.served.log == one.log:
             return Order.BEFORE if one.position <= self.served.position else Order.AFTER
         read = self.miss.read
@@ -312,7 +357,7 @@ class _Story:
     def _gap(self, one: Sighting) -> str:
         """The time between a record and the read, as in ``14 ms ``; empty if unknown or zero."""
         is_own = self.served is not None and self.served.log == one.log
-        is_after = self._order(one) is Order.AFTER
+        is_after = self.order(one) is Order.AFTER
         if self.served and is_own:
             read = self.served.time
         elif is_after:
@@ -328,10 +373,9 @@ class _Story:
     # Steps
 
     def _add(self, one: Sighting, call: Call | None = None, *, is_late: bool = False) -> None:
-        what = _name(call) if call else self.write
-        text = f"{STEP.get(one.stage, 'records')} {what}" + (
-            f" to {one.peer}" if one.stage is Stage.SENT else ""
-        )
+        write = call or self.miss.write
+        assert write is not None, "only a missed write is followed"
+        text = describe_step(one, write, find_kept(one, write, self.miss, self.execution))
         self._add_step(
             one, f"{text}, {self._gap(one)}after the read" if is_late else text, is_late=is_late
         )
@@ -367,6 +411,8 @@ class _Story:
             send = None
         if send is None or send.server == self.server:
             return ""
+        if self.order(arrival) is Order.BEFORE and self._is_request(source, send):
+            return ""
 
         is_after_read = self._is_sent_after_read(send)
         text = f"sends {self.write} to {self.server}" if send in sends else send.event.text
@@ -382,6 +428,14 @@ class _Story:
             return ""
         took = arrival.time - send.time
         return f" The message from {send.server} took {duration(took)}." if took > 0 else ""
+
+    def _is_request(self, source: Evidence, send: Sighting) -> bool:
+        """Whether the write's client sent this, and is not a replica itself."""
+        trace = self.execution.trace
+        write = self.miss.write
+        assert write is not None, "only a missed write is followed"
+        client = trace.processes[trace.process[write.invoke]]
+        return send.server == client and not source.shows(client, write, Stage.APPLIED)
 
     def _may_have_sent(self, sighting: Sighting, arrival: Sighting) -> bool:
         if sighting.stage is not Stage.SENT or sighting.peer != self.server:
@@ -459,6 +513,18 @@ def _time_of(execution: Execution, event: WitnessEvent) -> int | None:
     return None if row is None else time_at(execution.trace, row)
 
 
-def _name(write: Call) -> str:
-    noun = "write" if write.f in ("write", "put", "set", "cas") else write.f
+def describe_step(one: Sighting, write: Call, kept: str | None) -> str:
+    """Says what a server does with a write.
+
+    kept: the value that it keeps instead, if any.
+    """
+    if kept:
+        return f"drops {name_write(write)} and keeps {shorten(kept, 30)}"
+    peer = f" to {one.peer}" if one.stage is Stage.SENT else ""
+    return f"{STEP.get(one.stage, 'records')} {name_write(write)}{peer}"
+
+
+def name_write(write: Call) -> str:
+    """Returns ``the write of 208``."""
+    noun = "write" if write.overwrites else write.f
     return f"the {noun}" + (f" of {shorten(write.text, 30)}" if write.text else "")
