@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
@@ -45,20 +43,20 @@ def cycle_of_writes(history: SessionHistory, constraints: Constraints, edges: In
         axiom.name.lower().replace("_", "-") for axiom in sorted({step.axiom for step in steps})
     ]
     ties = [tie for step in steps[:MAX_WRITES] for tie in step.ties()]
-    violation = _violation(
-        history, "write-order-cycle", "", ties, {"writes": len(steps), "guarantees": guarantees}
-    )
 
     # A long cycle is told up to the read that the witness blames.
+    culprit = history.tied("", "", ties, {}).culprit
     end = MAX_CLAUSES
     for number, step in enumerate(steps[:MAX_WRITES], 1):
-        if step.read >= 0 and history.event(step.read, completed=True) == violation.culprit:
+        if step.read >= 0 and history.event(step.read, completed=True) == culprit:
             end = max(end, number)
     clauses = [step.why(history) for step in steps[end - MAX_CLAUSES : end]]
     if len(steps) > MAX_CLAUSES:
         clauses.append(count(len(steps) - MAX_CLAUSES, "more step"))
     text = contradiction(clauses, "no single order of the writes allows that")
-    return replace(violation, summary=text)
+    return _violation(
+        history, "write-order-cycle", text, ties, {"writes": len(steps), "guarantees": guarantees}
+    )
 
 
 @immutable_value
