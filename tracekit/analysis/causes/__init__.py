@@ -8,6 +8,7 @@ This runs after the checks, and only if there is a violation. It never changes a
     calls.py          the read that went wrong, and the write that it missed
     events.py         where the trace shows them at the servers
     lines.py          the same in the lines of logs that gave no events
+    loggers.py        which names in those lines are not servers
     spans.py          the same in spans
     story.py          puts these sightings in order, and words the cause
     merges.py         whether a server's merge dropped the write
@@ -45,6 +46,8 @@ FAMILIES = ("consistency.", "session.")
 """The checks that judge only what clients saw. The others name the servers' events anyway."""
 OF_RESPONSES = ("isolation.", "lock.mutual-exclusion")
 """These get a cause only if responses name their servers."""
+SERVES = "serves the read"
+"""The step of a cause that says only who responded."""
 
 
 def explain(checks: Sequence[CheckResult], execution: Execution) -> tuple[CheckResult, ...]:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from typing import Any
 
+from tracekit.analysis.causes import SERVES
 from tracekit.analysis.causes.calls import Call, Miss, Witness, server_at, time_at
 from tracekit.analysis.causes.disturbances import Disturbances
 from tracekit.analysis.causes.events import Events
@@ -486,7 +487,7 @@ class Story:
 
         events = [event for _, event in steps]
         if self.served and self.served.event.event != culprit.event:
-            self._add_step(self.served, "serves the read")
+            self._add_step(self.served, SERVES)
             events.append(self.before[-1][1])
             if self.served.row is not None and self.execution.carrier(
                 self.served.row, self.miss.read.completion

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tracekit.analysis.blame.ranking import causes_first
-from tracekit.analysis.causes import FAMILIES, with_server_events
+from tracekit.analysis.causes import FAMILIES, SERVES, with_server_events
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
@@ -662,7 +662,7 @@ def _drawn(
         )
         if role == "part":
             shown[-1]["sign"] = "+"
-        if step.text == "serves the read":
+        if step.text == SERVES:
             shown[-1]["serves"] = True
     picture = _picture(moment) if moment else None
     return {

@@ -210,7 +210,10 @@ class _History:
             return {"skipped": columns[k + 1] - columns[k - 1] - 1}
         execution = self.run.execution
         row = int(self.rows[columns[k]])
-        column = {"event": execution.trace.event(row), "time": execution.derive(Times).at(row)}
+        column: dict[str, Any] = {
+            "event": execution.trace.event(row),
+            "time": execution.derive(Times).at(row),
+        }
         if self.is_write[columns[k]]:
             client = execution.trace.processes[execution.trace.process[row]]
             column["write"] = [client, self.run.names.describe_call(row)]
@@ -253,7 +256,9 @@ def _read_texts(
     columns = [column for column in map(trace.get, fields) if column is not None]
     texts = [pc.cast(column.take(rows).to_arrow(), pa.string()) for column in columns]
     last = pa.repeat("", len(rows)) if otherwise is None else otherwise
-    return from_arrow(pc.coalesce(*texts, last))
+    first = from_arrow(pc.coalesce(*texts, last))
+    assert isinstance(first, Column), "strings are not lists"
+    return first
 
 
 def _natural(name: str) -> tuple[int, str]:

@@ -14,6 +14,7 @@
 
 export const MIN_HEIGHT = 34;
 const STORY_HEIGHT = 64; // a step needs room for its label
+const AMPLE_HEIGHT = 70;
 const MAX_HEIGHT = 240;
 const STRIP_HEIGHT = 17;
 const SHARE_OF_STRIPS = 0.2;
@@ -44,11 +45,13 @@ export function layout(processes, height, { story, clients, isUnfolded, interest
   const share = (height - STRIP_HEIGHT * strips.size) / (shown.length - strips.size);
   const least = isUnfolded && shown.length <= MAX_FULL_LANES ? MIN_HEIGHT : STRIP_HEIGHT;
   const fullHeight = Math.max(least, Math.min(MAX_HEIGHT, Math.floor(share)));
-  const isTight = story.size > 0 && needed <= height && fullHeight < STORY_HEIGHT;
-  const besideStory = isTight ? (height - STORY_HEIGHT * story.size) / (shown.length - story.size) : fullHeight;
+  // If equal lanes would be low, the story gets all that the others can spare.
+  const isTight = story.size > 0 && needed <= height && fullHeight < AMPLE_HEIGHT;
+  const storyHeight = Math.min(MAX_HEIGHT, STORY_HEIGHT + Math.floor((height - needed) / story.size));
   const measure = (/** @type {number} */ process) => {
     if (strips.has(process)) return STRIP_HEIGHT;
-    return isTight && story.has(process) ? STORY_HEIGHT : Math.floor(besideStory);
+    if (!isTight) return fullHeight;
+    return story.has(process) ? storyHeight : MIN_HEIGHT;
   };
   let bottom = 0;
   const lanes = shown.map((process) => {

@@ -88,7 +88,8 @@ export function reserveSteps(s) {
   for (const [x, y] of stepPlaces(s)) s.labels.take({ x: x - 11, y: y - 11, width: 22, height: 22 });
   for (const ends of storyMessages(s)) {
     const [from, to] = ends.map((event) => s.lane.get(s.events.process[event]));
-    if (from && to) s.labels.avoid(s.x(ends[0]), from.wire, s.x(ends[1]), to.wire);
+    const y = (/** @type {import("./layout.js").Lane} */ lane, /** @type {number} */ event) => (s.events.partner.has(event) ? lane.middle : lane.wire);
+    if (from && to) s.labels.avoid(s.x(ends[0]), y(from, ends[0]), s.x(ends[1]), y(to, ends[1]));
   }
 }
 
