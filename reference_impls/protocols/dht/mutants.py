@@ -35,6 +35,8 @@ class OriginalNode(ChordNode):
     def stabilize(self) -> Procedure[None]:
         yield Wait(PAUSE)  # it starts some time after the join
         while (links := (yield self._ask(self.successors[0]))) is None:
+            if self.successors == (self.peer,):
+                return  # Its host has left, and asking it again would take no time, for ever.
             self.successors = self.successors[1:] or (self.peer,)
         successor = self.successors[0]
         self._adopt(successor, links)

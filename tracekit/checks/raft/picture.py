@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -29,7 +30,7 @@ def votes_in(
         return None
     table = PictureTable(raft, positions)
     term = facts["term"]
-    votes = votes[votes.term == term].by("voter")
+    votes = votes[votes.term == term].by("voter", "at")
     leaders = raft.leaders[raft.leaders.term == term]
     for at, voter, candidate in zip(votes.at, votes.voter, votes.candidate, strict=True):
         table.add(at, raft.names[voter], "votes for", raft.names[candidate], value=candidate)
@@ -43,7 +44,8 @@ def logs_at(
 ) -> dict[str, Any] | None:
     """The logs at each step.
 
-    Without a common clock, another server's log is its last state in the step's past.
+    Without a common clock, another server's log is its last state in the step's past, or with an
+    earlier timestamp.
 
     ``terms`` lists the term of each entry from index ``first`` on: None past the end of the log, -1
     if unknown. ``last`` is the index at which the log ends.
@@ -85,7 +87,17 @@ def _state(raft: ServerStates, at: int, process: int) -> int:
         known = int(np.searchsorted(raft.time_rank[begin:end], raft.time_rank[at], side="right"))
     else:
         known = int(raft.execution.happens_before.frontiers(raft.rows[at])[0][process])
+        if process != raft.process[at]:
+            known = max(known, _count_earlier(raft, range(begin, end), at))
     return begin + known - 1 if known else -1
+
+
+def _count_earlier(raft: ServerStates, positions: range, at: int) -> int:
+    """How many events of one process have an earlier timestamp than the event `at`."""
+    time = raft.value("time_ns", at)
+    if time is None:
+        return 0
+    return bisect_left(positions, time, key=lambda other: raft.value("time_ns", other) or 0)
 
 
 def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> dict[str, Any]:

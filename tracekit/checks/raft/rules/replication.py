@@ -7,7 +7,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, isin
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.raft.early_applications import find_early_applications
@@ -519,12 +519,14 @@ def _describe_too_few_replicas(
     holders = [raft.names[member] for member in configuration.members if stored[member] == YES]
 
     stored_at = np.array(raft.logs.stored(entry))
-    events = [(event, f"stores {what}") for event in stored_at[past.includes(stored_at, at)]]
+    is_known = past.includes(stored_at, at)
+    events = [(event, f"stores {what}") for event in stored_at[is_known]]
     events.append((at, f"commits up to {index}"))
     return raft.violation(
         "committed-without-quorum",
         f"{leader}, leader of term {term}, committed {what} when only {listed(holders)} had "
-        f"stored it; it needs {configuration.needs(raft.names)}.",
+        f"stored it; it needs {configuration.needs(raft.names)}."
+        f"{_describe_unheard(raft, stored_at[~is_known], at, holders)}",
         events,
         facts={
             "leader": leader,
@@ -534,6 +536,17 @@ def _describe_too_few_replicas(
             "needed": configuration.needed,
         },
     )
+
+
+def _describe_unheard(raft: Raft, stores: Int64, commit: int, holders: list[str]) -> str:
+    """Returns a sentence on the servers whose copy is earlier than a commit only by the clock."""
+    if not raft.may_follow_messages or not len(raft.time_rank):
+        return ""
+    earlier = stores[raft.time_rank[stores] < raft.time_rank[commit]]
+    names = sorted({raft.name(at) for at in earlier}.difference(holders))
+    if not names:
+        return ""
+    return f" By the clock, {listed(names)} had it too, but no message had told the leader."
 
 
 def _find_replicas(raft: Raft, past: Past) -> Answers:

@@ -115,7 +115,8 @@ export function drawFaults(s, faults) {
     pen.fillStyle = colours.ink;
     for (const { fault, lane, begin, end } of seen.sort((a, b) => b.end - b.begin - (a.end - a.begin)).slice(0, 40)) {
       const whole = fault.kind === "crash" ? "down" : shortened(fault.what.replace(/^fault\./, ""), 80);
-      const room = fault.start === fault.end && seen.length < 20 ? s.right - begin : end - begin;
+      const mayOverhang = fault.start === fault.end || (lane && s.kept);
+      const room = mayOverhang && seen.length < 20 ? s.right - begin : end - begin;
       const text = [whole, whole.split(":")[0]].find((words) => pen.measureText(words).width + 6 < room);
       if (text && lane) s.labels.write([text], corners(s, lane, begin, end, text), 11);
       else if (text) row.write([text], [[begin + 4, 3 - FAULT_ROW]], 11);

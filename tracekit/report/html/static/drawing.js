@@ -17,7 +17,7 @@ import { storyMessages } from "./story.js";
  *   height: number, from: number, to: number, x: (event: number) => number, at: (value: number) => number,
  *   spans: Map<number, [number, number]>, colors: import("./theme.js").Theme, labels: Labels, story: Step[],
  *   cone: import("./order.js").Cone | null, found: import("./event_set.js").EventSet | null, broken: string, gaps: import("./gaps.js").Gap[],
- *   types: import("./arrows.js").MessageTypes, typesInView: Set<import("./arrows.js").MessageType>,
+ *   kept: number[] | null, types: import("./arrows.js").MessageTypes, typesInView: Set<import("./arrows.js").MessageType>,
  *   laneOf: (event: number) => number, drawn: (lane: Lane) => number[], legend: Set<string>, bars: {event: number, x: number, y: number, width: number}[]}} Scene
  *   drawn: the events of a lane that are drawn one by one. Drawing adds the symbols that it uses to `legend`, and the operations to `bars`.
  */

@@ -408,7 +408,7 @@ export class Viewport {
     const drawn = (/** @type {any} */ lane) => (shown > FEW ? [] : pieces.get(lane.process)?.flatMap((piece) => [...piece]));
     return { pen, events, ...placed, height, lane: new Map(placed.lanes.map((lane) => [lane.process, lane])), left: this.left, right: this.right,
       from, to, at, x: (/** @type {number} */ event) => at(axis.x[event]), spans, colours: this.run.theme, story: this.story, cone: this.cone,
-      found: this.found, gaps, shown, drawn, legend: new Set(), bars: [], broken: this.broken || this.run.theme.violated,
+      found: this.found, kept, gaps, shown, drawn, legend: new Set(), bars: [], broken: this.broken || this.run.theme.violated,
       laneOf: this.run.laneOf, types: this.run.types, typesInView: new Set(),
       labels: new Labels(pen, { x: this.left, y: 0, width: this.right - this.left, height }) };
   }

@@ -20,7 +20,7 @@ const MIN_ENTRIES = 3;
 
 /** @param {Moment} moment @param {Data} data */
 export function draw(moment, data) {
-  const all = groupSteps(moment);
+  const all = groupSteps(moment, data);
   const room = data.width - NAMES_WIDTH;
   const panels = keepEnds(all, Math.max(1, Math.floor(room / (PANEL_MARGIN + MIN_ENTRIES * BOX_WIDTH))));
   const roomForBoxes = room / panels.length - PANEL_MARGIN;
@@ -41,17 +41,19 @@ export function draw(moment, data) {
     el("table", {}, el("thead", {}, el("tr", {}, el("th", {}, "index"), heading)), el("tbody", {}, rows)));
 }
 
-/** Steps that change no log, commit or leader share a panel. @param {Moment} moment */
-function groupSteps({ steps, events, first }) {
+/** Puts the steps in the order of the lanes. Those that change no log, commit or leader share a panel. @param {Moment} moment @param {Data} data */
+function groupSteps({ steps, events, first }, { stepsAt }) {
+  const place = (/** @type {number} */ k) => stepsAt(events[k])[0]?.event ?? 0;
   const describe = (/** @type {Log[]} */ logs) => JSON.stringify(logs.map(({ terms, leads, commit }) =>
     [leads, terms.map((term, offset) => [term, first + offset <= commit])]));
   /** @type {Panel[]} */
   const panels = [];
-  steps.forEach((logs, k) => {
+  for (const k of [...steps.keys()].sort((a, b) => place(a) - place(b))) {
+    const logs = steps[k];
     const previous = panels.at(-1);
     if (previous && describe(previous.logs) === describe(logs)) Object.assign(previous, { logs, events: [...previous.events, events[k]] });
     else panels.push({ logs, events: [events[k]] });
-  });
+  }
   return panels;
 }
 
