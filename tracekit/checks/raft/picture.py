@@ -94,7 +94,7 @@ def _state(raft: ServerStates, at: int, process: int) -> int:
 
 def _count_earlier(raft: ServerStates, positions: range, at: int) -> int:
     """How many events of one process have an earlier timestamp than the event `at`."""
-    time = raft.value("time_ns", at)
+    time = raft.value("time_ns", at) if "time_ns" in raft.trace else None
     if time is None:
         return 0
     return bisect_left(positions, time, key=lambda other: raft.value("time_ns", other) or 0)

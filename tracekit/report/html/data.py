@@ -8,8 +8,7 @@ from __future__ import annotations
 import json
 import os
 import re
-import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import accumulate
@@ -18,10 +17,9 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tracekit.analysis.blame.ranking import causes_first
-from tracekit.analysis.causes import FAMILIES, SERVES, with_server_events
+from tracekit.analysis.causes import FAMILIES, with_server_events
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base import shell
-from tracekit.base.statements import code_of, facts_of
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
 from tracekit.order.spans import find_instances
@@ -30,13 +28,20 @@ from tracekit.report.accounts import describe_accounts, describe_totals
 from tracekit.report.headline import uncovered, verdict_line, warn_of_stall
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
-from tracekit.report.html.arrows import add_story_arrows, pack_message_types
+from tracekit.report.html.arrows import pack_message_types
 from tracekit.report.html.article import Article
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import faults, phases
 from tracekit.report.html.charts import charts_as_json
-from tracekit.report.html.clocks import choose_clock, describe_clock
+from tracekit.report.html.clocks import choose_clock
 from tracekit.report.html.columns import Columns
+from tracekit.report.html.findings import (
+    draw_healthy_replicas,
+    find_undecided_range,
+    pack_difference,
+    pack_finding,
+    pack_story,
+)
 from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.lines import OriginalLines
@@ -54,7 +59,7 @@ from tracekit.report.html.stall import StallArticle
 from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
-from tracekit.results import CheckResult, Step, Verdict
+from tracekit.results import CheckResult, Verdict
 from tracekit.trace.origins.runner_tests import name_with_verdict
 from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
@@ -68,7 +73,6 @@ if TYPE_CHECKING:
     from tracekit.report.divergence import Divergence
     from tracekit.report.html.ids import IdPages
     from tracekit.report.html.log_summary import Section
-    from tracekit.report.html.values import ValueHistories
 
 SIZE = 12_000_000
 """The approximate maximum size of a page, in characters."""
@@ -80,7 +84,6 @@ MIN_EVENTS = 2_000
 MAX_PROCESSES = 40
 MAX_GROUPS = 60
 REQUESTS = {"request.failures": "first failed request", "request.time": "slowest request"}
-CONVERGENCE = {"consistency.eventual", "consistency.strong-eventual"}
 EVENT = re.compile(r"(?<![^\s(])([^\s(]+:\d+)\b")
 ORDER = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS, Verdict.NOT_APPLICABLE)
 
@@ -511,7 +514,7 @@ class Report:
     def _pack_findings(self, columns: Columns) -> dict[str, dict[str, Any]]:
         """Returns the findings, the overview, the comparison and the snapshots, by their ids."""
         findings = {
-            article.id: _finding(self.snapshots.with_cut(article), columns)
+            article.id: pack_finding(self.snapshots.with_cut(article), columns)
             for article in self.articles
         }
         if self.id_pages:
@@ -523,13 +526,13 @@ class Report:
 
         findings[f"{self.prefix}run"] = self._overview(columns)
         if stall := self.stall:
-            findings[stall.id] = _drawn(
+            findings[stall.id] = pack_story(
                 "unknown", stall.is_warning, stall.steps, self.timeline or stall.picture, columns
             )
         if self.compared:
-            findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
+            findings[f"{self.prefix}diff"] = pack_difference(*self.compared, columns)
         for snapshot in self.snapshots.listed:
-            findings[snapshot.article.id] = _finding(snapshot.article, columns)
+            findings[snapshot.article.id] = pack_finding(snapshot.article, columns)
         return findings
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
@@ -539,15 +542,16 @@ class Report:
             picture = (
                 leaders_picture(self.leaders.check.facts, self.execution) if self.leaders else {}
             )
-            overview = _drawn("holds", False, [], picture | (self.timeline or {}), columns)
+            overview = pack_story("holds", False, [], picture | (self.timeline or {}), columns)
             return overview | {"healthy": is_healthy}
         if self.snapshot:
-            return _finding(self.snapshot, columns)
-        values = None
-        if is_healthy and _is_about_convergence(self.result.checks):
-            values = _trace_values(columns).draw_busiest()
+            return pack_finding(self.snapshot, columns)
+        values = draw_healthy_replicas(self.result.checks, columns) if is_healthy else None
         clock = choose_clock(self.result.checks, columns.trace)
-        return _drawn("holds", False, [], values, columns) | {"clock": clock, "healthy": is_healthy}
+        return pack_story("holds", False, [], values, columns) | {
+            "clock": clock,
+            "healthy": is_healthy,
+        }
 
     def mentions(self, text: str) -> list[tuple[str, bool]]:
         """Splits a string into pieces, each with a flag that says whether it names an event."""
@@ -568,25 +572,13 @@ class Report:
         ]
         named += [one.event for nearby in self.surroundings.values() for one in nearby]
         named += [
-            event for check in self.result.checks for event, _ in _undecided_range(check.facts)
+            event for check in self.result.checks for event, _ in find_undecided_range(check.facts)
         ]
         return named + (
             [step.event for step in self.compared[0].steps(self.compared[1])]
             if self.compared
             else []
         )
-
-
-def _difference(divergence: Divergence, side: int, columns: Columns) -> dict[str, Any]:
-    """The point where this run diverges from the other, in the form of a finding."""
-    steps = list(divergence.steps(side))
-    marked = [
-        (Step(s.event, s.text), "culprit" if k == len(steps) else "")
-        for k, s in enumerate(steps, 1)
-    ]
-    return _drawn(
-        "differs", False, marked, {"picture": "beginning", "cut": dict(divergence.common)}, columns
-    )
 
 
 def _quoted_events(processes: Sequence[str]) -> list[list[int | str]]:
@@ -596,104 +588,3 @@ def _quoted_events(processes: Sequence[str]) -> list[list[int | str]]:
     """
     words = ((code, f"{name}:0") for code, name in enumerate(processes))
     return [[code, quoted] for code, word in words if (quoted := shell.quoted(word)) != word]
-
-
-def _finding(article: Article, columns: Columns) -> dict[str, Any]:
-    """What the diagram shows of an article.
-
-    That is its story, or the events between which a search gave up.
-    """
-    check = article.check
-    story = article.story
-    steps = article.steps
-    if story is None and check.verdict is Verdict.UNKNOWN:
-        steps = [(Step(event, text), "") for event, text in _undecided_range(check.facts)]
-    moment = story.moment if story else None
-    if article.violation and check.check in CONVERGENCE:
-        events = [step.event for step, _ in steps]
-        moment = _trace_values(columns).draw(article.violation.facts.get("key"), events) or moment
-    finding = _drawn(str(check.verdict), check.required, steps, moment, columns)
-    add_story_arrows(finding["steps"], article, columns)
-    finding["clock"] = describe_clock(check.check, columns.trace)
-    cause = story.cause if story else None
-    names = columns.trace.processes
-    if cause and cause.server in names:
-        finding["server"] = names.index(cause.server)
-    return finding
-
-
-def _is_about_convergence(checks: Sequence[CheckResult]) -> bool:
-    """Whether eventual consistency is the strongest model that a run has to keep."""
-    models = {one.check for one in checks if one.required and one.check.startswith("consistency.")}
-    return bool(models) and models <= CONVERGENCE
-
-
-def _trace_values(columns: Columns) -> ValueHistories:
-    from tracekit.report.html.values import ValueHistories
-
-    return columns.execution.derive(ValueHistories)
-
-
-def _drawn(
-    verdict: str,
-    required: bool,
-    steps: Sequence[tuple[Step, str]],
-    moment: Mapping[str, Any] | None,
-    columns: Columns,
-) -> dict[str, Any]:
-    """A finding with its steps as event numbers. Steps that are not on the page are left out."""
-    shown: list[dict[str, Any]] = []
-    culprit = -1
-    for number, (step, role) in enumerate(steps, 1):
-        event = columns.of(step.event)
-        if event is None:
-            continue
-        culprit = len(shown) if role in ("culprit", "stop") else culprit
-        message = [columns.of(end) for end in step.message or ()]
-        shown.append(
-            {
-                "event": event,
-                "number": number,
-                "label": plain(step.text),
-                "wrong": role in ("culprit", "rival"),
-                "cause": role == "cause",
-                "message": message if message and None not in message else None,
-            }
-        )
-        if role == "part":
-            shown[-1]["sign"] = "+"
-        if step.text == SERVES:
-            shown[-1]["serves"] = True
-    picture = _picture(moment) if moment else None
-    return {
-        "verdict": verdict,
-        "required": required,
-        "steps": shown,
-        "culprit": culprit,
-        "moment": picture,
-    }
-
-
-def _picture(moment: Mapping[str, Any]) -> Any:
-    """The data of a family's picture.
-
-    Its ties get their code and facts, so that no script has to read a sentence.
-    """
-    picture = dict(moment)
-    if "ties" in picture:
-        picture["ties"] = [
-            tie | {"code": code_of(tie["reason"]), "facts": dict(facts_of(tie["reason"]))}
-            for tie in picture["ties"]
-        ]
-    return plain(picture, sys.maxsize)
-
-
-def _undecided_range(facts: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
-    """The events between which a search gave up, if the check reports them."""
-    undecided = facts.get("undecided") or [{}]
-    first = undecided[0] if isinstance(undecided, list) and isinstance(undecided[0], dict) else {}
-    return [
-        (first[end], text)
-        for end, text in (("from", "undecided from here"), ("to", "to here"))
-        if first.get(end)
-    ]
