@@ -58,11 +58,13 @@ class ValueHistories:
         self.writes = operations.row[is_write]
         reads = operations.completion[~is_write & (operations.outcome == Outcome.OK)]
 
-        has_value = _is_filled(trace, "replica.value")
+        self.has_value = has_value = _is_filled(trace, "replica.value")
+        self.is_digest = trace.named(STATE) & ~has_value
+        self.is_unordered = bool(_is_filled(trace, "replica.unordered").any())
         is_delivery = trace.named(DELIVER)
         is_record = has_value | trace.named(RESET) | (is_delivery & _is_filled(trace, "value"))
         if not has_value.any():
-            is_record |= trace.named(STATE)
+            is_record |= self.is_digest
         # Reads add nothing where the replicas record each change.
         is_record[reads] = not (has_value & is_delivery).any()
         is_record[self.writes] = True
@@ -115,7 +117,7 @@ class _History:
         self.replicas = sorted(chosen, key=lambda code: _natural(self.owner.text(code)))
 
         # A step that has only a digest shows the value that its replica recorded last.
-        is_digest = trace.named(STATE)[rows] & (self.value.array == self.value.code(""))
+        is_digest = run.is_digest[rows] & bool(key)
         self.latest = self._find_latest(~self.is_write)
         self.source = self._find_latest(~self.is_write & ~is_digest)
 
@@ -132,8 +134,7 @@ class _History:
         columns = np.insert(shown, np.flatnonzero(np.diff(shown) > 1) + 1, GAP).tolist()
         sources = [[self._look_up(own, at) for at in columns] for own in self.source]
         texts = {at: self._read_value(at) for own in sources for at in own if at >= 0}
-        is_unordered = bool(_is_filled(self.run.trace, "replica.unordered").any())
-        values = {at: parse_value(text, unordered=is_unordered) for at, text in texts.items()}
+        values = {at: parse_value(text, unordered=self.run.is_unordered) for at, text in texts.items()}
         if max(map(len, texts.values()), default=0) > WIDTH // 2:
             texts = dict(zip(values, contrast(list(values.values())), strict=True))
         distinct = list(dict.fromkeys(values.values()))
@@ -190,6 +191,8 @@ class _History:
     def _read_value(self, at: int) -> str:
         """Returns a record's value. Clients' values are JSON, and replicas' values are text."""
         text = self.value.text(int(self.value.array[at]))
+        if not text and self.run.has_value[self.rows[at]]:
+            return '""'
         return NOTHING if text in ("", "null") else text.removeprefix('"').removesuffix('"')
 
     def _describe(self, at: int) -> dict[str, Any]:

@@ -97,4 +97,4 @@ def _name_some(values: Collection[Value]) -> str:
 
 
 def _brief(value: Value) -> str:
-    return shorten(show(value), WIDTH)
+    return shorten(show(value), WIDTH) or '""'

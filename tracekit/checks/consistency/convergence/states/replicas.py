@@ -124,7 +124,7 @@ class Replicas(Timeline):
             for at in positions
         ]
         if max(map(len, texts)) <= WIDTH:
-            return texts
+            return [text or '""' for text in texts]
         return contrast([parse_value(text, unordered=self._is_unordered) for text in texts])
 
     def steps(self, positions: Sequence[int]) -> list[tuple[int, str]]:
