@@ -189,8 +189,8 @@ def test_replicas_that_part_open_on_the_values_of_a_key(tab, simulated):
     assert values["n1"][:4] == ["212", "247", "256", "256"]
     assert values["n3"][:4] == ["212", "256", "247", "247"]
     assert tab.page.locator(".values .write title").all_text_contents() == [
-        "c4: write 247",
-        "c1: write 256",
+        "c4 write 247",
+        "c1 write 256",
     ]
     assert read_agreement(tab) == ["agree", "differ", "agree", "differ", "agree"]
     assert tab.page.locator(".values .differ.wrong").count() == 1

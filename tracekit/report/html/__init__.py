@@ -3,8 +3,8 @@
 The findings are plain HTML (``static/run.html``) and can be read without scripts. Scripts add the
 diagram:
 
-- ``columns.py`` packs the events, ``bands.py`` the terms and faults, and ``data.py`` the steps of
-  the findings.
+- ``columns.py`` packs the events, ``bands.py`` the terms and faults, and ``findings.py`` the steps
+  of the findings. ``data.py`` puts them together.
 - ``article.py`` is one finding. ``overview.py`` and ``leaders.py`` describe the whole run, and
   ``allowed.py`` its operations.
 - ``static/events.js`` holds the events as arrays, and ``order.js`` computes happens-before over
@@ -14,6 +14,7 @@ diagram:
 - ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js``
   filters.
 - ``ids.py`` packs the lines of each order or job, which ``static/families/id.js`` draws.
+- ``values.py`` draws a key's value at each replica.
 - ``servers.py`` draws the outages and the state of each server.
 - ``snapshots.py`` lists the snapshots with their ledgers.
 - ``stall.py`` says where progress stopped, and ``log_summary.py`` what the logs say.
@@ -22,6 +23,7 @@ diagram:
   ``static/state_panel.js`` shows.
 - ``lines.py`` packs the original lines for ``static/lines.js``. ``static/dock.js`` holds both
   panes.
+- ``static/first_screen.js`` chooses the view, the events and the stretch that an article opens on.
 - ``static/navigation.js`` moves the cursor (``cursor.js``), which all views follow.
 - ``charts.py`` builds the charts, and ``static/charts.js`` draws them with Plotly.
 - ``static/families/`` has one file per picture that is specific to a family of checks. Each exports

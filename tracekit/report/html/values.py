@@ -134,7 +134,9 @@ class _History:
         columns = np.insert(shown, np.flatnonzero(np.diff(shown) > 1) + 1, GAP).tolist()
         sources = [[self._look_up(own, at) for at in columns] for own in self.source]
         texts = {at: self._read_value(at) for own in sources for at in own if at >= 0}
-        values = {at: parse_value(text, unordered=self.run.is_unordered) for at, text in texts.items()}
+        values = {
+            at: parse_value(text, unordered=self.run.is_unordered) for at, text in texts.items()
+        }
         if max(map(len, texts.values()), default=0) > WIDTH // 2:
             texts = dict(zip(values, contrast(list(values.values())), strict=True))
         distinct = list(dict.fromkeys(values.values()))
@@ -219,7 +221,8 @@ class _History:
         }
         if self.is_write[columns[k]]:
             client = execution.trace.processes[execution.trace.process[row]]
-            column["write"] = [client, self.run.names.describe_call(row)]
+            verb, _, argument = self.run.names.describe_call(row).partition(" ")
+            column["write"] = [f"{client} {verb}", argument]
         return column
 
     def _locate_faults(self, columns: Sequence[int]) -> Iterator[dict[str, Any]]:

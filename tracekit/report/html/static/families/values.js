@@ -69,7 +69,7 @@ function makeScale(columns, left, width) {
 /** Draws each column's time, or how many events it stands for. @param {Moment} moment @param {Canvas["x"]} x @param {number} height */
 function drawColumns({ columns, unit }, x, height) {
   const last = Math.max(...columns.map(({ time }) => time ?? 0));
-  const times = columns.map(({ time }) => (unit && typeof time === "number" ? timeText(time, unit, last / 500 || 1, last) : ""));
+  const times = columns.map(({ time }) => (unit && typeof time === "number" ? timeText(time, unit, last / 2000 || 1, last) : ""));
   return columns.map(({ skipped }, k) => {
     if (!skipped) return svg("g", { class: "tick" }, svg("line", { x1: x(k), x2: x(k), y1: 0, y2: height }), times[k] !== times[k - 1] && svg("text", { x: x(k) + 3, y: 11 }, times[k]));
     return svg("g", { class: "gap" }, svg("title", {}, `${plural(skipped, "more event")} of this key`),
@@ -89,7 +89,7 @@ function drawWrite({ event, write }, k, { x, data }) {
   const width = x(k + 1) - x(k) - 2;
   const drawLine = (/** @type {string} */ text, /** @type {number} */ line) =>
     svg("text", { x: x(k) + width / 2, y: TIMES + 18 + 14 * line, "text-anchor": "middle" }, fitted(text, width - 2, `11px ${data.theme.sans}`));
-  return svg("g", { class: "operation write", onclick: () => data.reveal(event) }, svg("title", {}, write.join(": ")),
+  return svg("g", { class: "operation write", onclick: () => data.reveal(event) }, svg("title", {}, write.join(" ")),
     svg("rect", { x: x(k), y: TIMES + 4, width, height: WRITES - 10, rx: 4 }), write.map(drawLine));
 }
 
