@@ -113,6 +113,8 @@ CUT_UNCHECKED = "cut not checked"
 """Ends the remark about snapshots whose log shows no cut."""
 PER = "per"
 """The fact of a monitor's violation that gives the value of each field in its `per`."""
+SERVES = "serves the read"
+"""The step of a cause that says only who responded."""
 PARTS_OF_SUM = "parts of the sum"
 """A violation with this fact blames no event. Its events are some of that many parts."""
 

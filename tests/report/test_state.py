@@ -72,7 +72,7 @@ def test_without_messages_the_logs_of_followers_are_shown_or_unknown_but_never_e
     logs = {process: row_of(execution, "a:1", process)["log"] for process in "abcd"}
     assert logs == {"a": "1-2 t1", "b": "1 t1, 2 t2", "c": "?", "d": "1 ?, 2 t2"}
     moment = analyze(execution, check="raft.leader-completeness").checks[0].violations[0].moment
-    assert [log["terms"] for log in moment["steps"][-1]] == [[1, 1], [-1, -1], [-1, -1], [-1, -1]]
+    assert [log["terms"] for log in moment["steps"][-1]] == [[1, 1], [1, 2], [-1, -1], [-1, 2]]
 
 
 def test_a_log_that_changed_without_a_record_is_doubted():

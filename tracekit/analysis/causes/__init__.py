@@ -46,8 +46,6 @@ FAMILIES = ("consistency.", "session.")
 """The checks that judge only what clients saw. The others name the servers' events anyway."""
 OF_RESPONSES = ("isolation.", "lock.mutual-exclusion")
 """These get a cause only if responses name their servers."""
-SERVES = "serves the read"
-"""The step of a cause that says only who responded."""
 
 
 def explain(checks: Sequence[CheckResult], execution: Execution) -> tuple[CheckResult, ...]:

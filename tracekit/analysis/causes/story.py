@@ -11,7 +11,6 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from typing import Any
 
-from tracekit.analysis.causes import SERVES
 from tracekit.analysis.causes.calls import Call, Miss, Witness, server_at, time_at
 from tracekit.analysis.causes.disturbances import Disturbances
 from tracekit.analysis.causes.events import Events
@@ -24,7 +23,7 @@ from tracekit.base.words import duration, listed, shorten
 from tracekit.checks.consistency.session_history import CAUSES
 from tracekit.execution import Execution
 from tracekit.inputs.recognize.server_line import Stage
-from tracekit.results import Cause, Edge, Violation, WitnessEvent
+from tracekit.results import SERVES, Cause, Edge, Violation, WitnessEvent
 from tracekit.trace.schema import Kind
 
 ARRIVAL = {

@@ -64,10 +64,8 @@ def logs_at(
     indexes = np.arange(first, focus + AFTER + 1)
     steps = [[_log(logs, p, _state(raft, at, p), indexes) for p in servers] for at in positions]
     shown = [log for step in steps for log in step]
-    lengths = (
-        sum(term is not None for term in log["terms"]) for log in shown if log["term"] is not None
-    )
-    longest = max(lengths, default=len(indexes))
+    known = (k for log in shown for k, term in enumerate(log["terms"], 1) if term not in (None, -1))
+    longest = max(known, default=focus - first + 1)
     for log in shown:
         log["terms"] = log["terms"][: max(1, longest)]
 

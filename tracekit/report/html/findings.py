@@ -6,14 +6,13 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from tracekit.analysis.causes import SERVES
 from tracekit.base.statements import code_of, facts_of
 from tracekit.report.html.arrows import add_story_arrows
 from tracekit.report.html.article import Article
 from tracekit.report.html.clocks import describe_clock
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import plain
-from tracekit.results import CheckResult, Step, Verdict
+from tracekit.results import SERVES, CheckResult, Step, Verdict
 
 if TYPE_CHECKING:
     from tracekit.report.divergence import Divergence

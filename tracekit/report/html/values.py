@@ -222,7 +222,7 @@ class _History:
         if self.is_write[columns[k]]:
             client = execution.trace.processes[execution.trace.process[row]]
             verb, _, argument = self.run.names.describe_call(row).partition(" ")
-            column["write"] = [f"{client} {verb}", argument]
+            column["write"] = [client, verb, argument]
         return column
 
     def _locate_faults(self, columns: Sequence[int]) -> Iterator[dict[str, Any]]:

@@ -6,14 +6,14 @@ import { el, fitted, number, plural, shortened, svg, timeText, traced, widthOf }
 
 /**
  * @typedef {{start: number, end: number, text: string, event?: string, caption?: string, colour?: number}} Bar its ends are columns
- * @typedef {{event?: string, time?: number | null, write?: [string, string], skipped?: number}} Column
+ * @typedef {{event?: string, time?: number | null, write?: string[], skipped?: number}} Column
  * @typedef {{key: string, unit: string, total: number, columns: Column[], replicas: {name: string, bars: Bar[]}[], agreement: Bar[], faults: Bar[]}} Moment see `values.py`
  * @typedef {import("../badge.js").Story & {width: number, height: number, theme: any, reveal: (event: string) => void}} Data
  * @typedef {{x: (column: number) => number, data: Data}} Canvas
  */
 
 const TIMES = 20;
-const WRITES = 44;
+const WRITES = 58;
 const FAULT = 24;
 const BAR = 26;
 const MIN_ROW = 46;
