@@ -149,6 +149,11 @@ def test_a_healthy_stores_table_opens_on_its_calls(tab, described, model):
 def test_a_cause_that_only_names_the_server_opens_on_the_history(tab, simulated):
     assert simulated("abd", "sloppy-quorum")["tab"] == "History"
     assert tab.page.locator(".folded").count() == 0
+    tab.page.locator(".operation.wrong rect").click(position={"x": 3, "y": 3})
+    tab.page.wait_for_url(re.compile("e=c3:163"))
+    tab.page.reload()
+    tab.drawn()
+    assert tab.text(".tabs [aria-pressed=true]") == "History"
 
 
 def test_a_story_with_servers_opens_on_its_own_events(tab, simulated):

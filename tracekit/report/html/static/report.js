@@ -508,7 +508,8 @@ export class Report {
     if (!run || !viewport || !this.finding) return view;
     if (this.shownId) view.set("id", this.shownId);
     this.navigation.save(view);
-    if (this.frame.view !== this.frame.usual) view.set("tab", this.frame.view);
+    const leadsToLanes = viewport.kept && view.has("e"); // an event without a range does
+    if (this.frame.view !== this.frame.usual || leadsToLanes) view.set("tab", this.frame.view);
     this.dock.save(view);
     if (viewport.axisName === "time") view.set("axis", "time");
     run.types.save(view);
