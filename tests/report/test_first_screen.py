@@ -173,7 +173,7 @@ def test_the_list_and_the_drawer_give_their_room_to_the_picture(tab, show, page)
     assert look(tab, seen["article"])["picture"] == seen["picture"]
 
     assert look(tab, "raft.leader-completeness/1")["drawer"] == 0
-    tab.page.wait_for_url(re.compile("panes=&"))
+    tab.page.wait_for_url(re.compile("panes=(&|$)"))
     tab.open(page, tab.page.url.partition("#")[2], width=1600)
     tab.drawn()
     assert tab.page.locator(".states").is_hidden()

@@ -29,6 +29,7 @@ def server() -> Iterator[ReportServer]:
 def test_events_are_fetched_where_somebody_looks(server: ReportServer, tab: Tab) -> None:
     tab.open(server.url)
     tab.drawn()
+    tab.press("whole run")
     tab.says(".note", "6,300 of 6,300 events · zoom in")
     box = tab.page.locator(".minimap canvas").bounding_box()
     tab.drag(box["x"] + 0.5 * box["width"], box["y"] + 25, box["x"] + 0.51 * box["width"])
@@ -82,4 +83,6 @@ def test_a_file_says_what_it_lacks_and_how_to_get_it(
             "of 6,300 events.*because of --report-size.*tracekit show quiet.parquet --browser"
         ),
     )
+    assert "density only" not in tab.places()
+    tab.press("whole run")
     assert "density only" in tab.places()
