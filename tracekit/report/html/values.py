@@ -27,6 +27,7 @@ from tracekit.checks.consistency.convergence.states.replicas import DELIVER, RES
 from tracekit.checks.consistency.convergence.states.update_names import UpdateNames
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
+from tracekit.inputs.find.table_parts import natural_order
 from tracekit.order.faults.episodes import episodes
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import fault_rows
@@ -114,7 +115,7 @@ class _History:
         is_holder = ~self.is_write[concat(steps, np.arange(len(rows)))]
         _, first = np.unique(owners[is_holder], return_index=True)
         chosen = owners[is_holder][np.sort(first)][:MAX_REPLICAS].tolist()
-        self.replicas = sorted(chosen, key=lambda code: _natural(self.owner.text(code)))
+        self.replicas = sorted(chosen, key=lambda code: natural_order(self.owner.text(code)))
 
         # A step that has only a digest shows the value that its replica recorded last.
         is_digest = run.is_digest[rows] & bool(key)
@@ -265,11 +266,6 @@ def _read_texts(
     first = from_arrow(pc.coalesce(*texts, last))
     assert isinstance(first, Column), "strings are not lists"
     return first
-
-
-def _natural(name: str) -> tuple[int, str]:
-    """Sorts n2 before n10."""
-    return len(name), name
 
 
 def _find_runs(items: Sequence[Any]) -> Iterator[tuple[Any, int, int]]:
