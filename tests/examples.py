@@ -22,8 +22,7 @@ from tracekit.base import pages
 from tracekit.base.words import wrapped
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
-from tracekit.report.finding import finding
-from tracekit.results import CheckResult
+from tracekit.results import CheckResult, finding
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind

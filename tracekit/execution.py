@@ -31,7 +31,7 @@ from tracekit.trace.building.assemble import describe as describe_column
 from tracekit.trace.building.assemble import fits
 from tracekit.trace.origins.excerpt import Mark, mark_of
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace, without_record_keys
+from tracekit.trace.trace import Trace, require_trace, without_record_keys
 from tracekit.vocabulary import describe, find_field
 
 if TYPE_CHECKING:
@@ -201,6 +201,7 @@ class Execution:
     """
 
     def __init__(self, trace: Trace, options: Options | None = None) -> None:
+        require_trace(trace, "Execution")
         self.options = options or Options()
         self.excerpt = mark_of(trace)
         if self.excerpt is not None:
@@ -329,7 +330,9 @@ class Execution:
             return Statement(Why.FIELD_MISSING, why)
         return ""
 
-    def witness(self, rows: Iterable[int | tuple[int, str]]) -> tuple[WitnessEvent, ...]:
+    def witness(
+        self, rows: Iterable[int | str | tuple[int | str, str]]
+    ) -> tuple[WitnessEvent, ...]:
         """The witness events for some rows.
 
         A row may come with a description that replaces the default one.
@@ -337,19 +340,22 @@ class Execution:
         out = []
         for entry in rows:
             row, text = entry if isinstance(entry, tuple) else (entry, self.text(entry))
-            row = int(row)
+            row = int(self.trace.row(row))
             out.append(WitnessEvent(self.trace.event(row), text, self.trace.source(row)))
         return tuple(out)
 
-    def text(self, row: int) -> str:
+    def text(self, row: int | str) -> str:
         """A short description of an event."""
+        row = self.trace.row(row)
         return describe(self.trace.fields(int(row)), Kind(self.trace.kind[row]).label)
 
-    def edge(self, start: int, end: int, reason: str | None = None) -> Edge:
+    def edge(self, start: int | str, end: int | str, reason: str | None = None) -> Edge:
         """A witness edge between two events.
 
         The default reason is the one that happens-before gives.
         """
+        start = self.trace.row(start)
+        end = self.trace.row(end)
         receive = self.carrier(int(start), int(end))
         message = None
         if receive is not None and (reason is None or code_of(reason) == Link.MESSAGE):
@@ -362,12 +368,14 @@ class Execution:
         reason = reason or self.happens_before.reason(int(start), int(end))
         return Edge(self.trace.event(int(start)), self.trace.event(int(end)), reason, message)
 
-    def carrier(self, start: int, end: int) -> int | None:
+    def carrier(self, start: int | str, end: int | str) -> int | None:
         """The receive through which an event became known to another process's event.
 
         It is the last receive up to `end` whose message was sent by the process of `start`, at or
         after `start`. None if no single message links them, or if messages have no ids.
         """
+        start = self.trace.row(start)
+        end = self.trace.row(end)
         process = self.trace.process
         order = self.happens_before
         last = int(order.last_receive[end])

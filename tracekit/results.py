@@ -11,9 +11,12 @@ from dataclasses import field, replace
 from enum import StrEnum
 from typing import Any
 
+from tracekit.base.ci_commands import defuse
 from tracekit.base.field_order import rejects_old_order
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.base.statements import Link, code_of, facts_of
+from tracekit.base.words import Style, clean, plain, wrapped
+from tracekit.story import Step, format_other_lines, format_parts, format_steps
 
 
 class Verdict(StrEnum):
@@ -62,30 +65,6 @@ class Edge:
 
 
 @immutable_value
-class Step:
-    """One step of a violation's story. The terminal and the report show the same steps.
-
-    Attributes
-    ----------
-    event, text, source, logged: see `WitnessEvent`.
-    after: the number of the earlier step that it follows from, counted from 1, or None.
-    tie: how it follows from that step: ``message 27 from n3``. Empty if it is simply the next event
-        of its process.
-    message: see `Edge`.
-    rival: whether it is one of `Violation.rivals`.
-    """
-
-    event: str
-    text: str
-    source: str | None = None
-    after: int | None = None
-    tie: str = ""
-    message: tuple[str, str] | None = None
-    rival: bool = False
-    logged: str | None = field(default=None, compare=False)
-
-
-@immutable_value
 class Cause:
     """What the servers did that led to a violation in the clients' history.
 
@@ -121,7 +100,7 @@ PARTS_OF_SUM = "parts of the sum"
 
 @public_value
 class Violation:
-    """One violation of a property.
+    """One violation of a property. Printing it gives its story, as in the terminal.
 
     Attributes
     ----------
@@ -187,6 +166,39 @@ class Violation:
     def argument(self) -> tuple[str, ...]:
         """The reasons of edges that are whole sentences. They are shown below the steps."""
         return tuple(edge.reason for edge in self.edges if code_of(edge.reason) is Link.ARGUMENT)
+
+    def __str__(self) -> str:
+        return defuse("\n".join(finding(self)))
+
+    def __repr__(self) -> str:
+        return defuse(clean(f"<Violation {self.anomaly}: {self.summary}>"))
+
+    def _repr_pretty_(self, printer: Any, cycle: bool) -> None:
+        """Makes a notebook show the whole story."""
+        printer.text(str(self))
+
+
+def finding(violation: Violation, width: int = 100, style: Style = plain) -> list[str]:
+    """The lines of a violation: its summary, cause, steps with their links, and consequence."""
+    lines = wrapped(clean(violation.summary), width)
+    lines += wrapped(clean(violation.cause.summary), width) if violation.cause else []
+    if violation.broken_assumption:
+        lines += wrapped(clean(f"Assumption broken: {violation.broken_assumption}"), width)
+    if PARTS_OF_SUM in violation.facts:
+        lines += ["", *format_parts(violation.steps, violation.facts[PARTS_OF_SUM], width, style)]
+    elif violation.events:
+        lines += ["", *format_steps(violation.story, violation.culprit, width, style)]
+    if violation.other_lines:
+        ids = violation.facts[PER].values()
+        lines += ["", *format_other_lines(violation.other_lines, ids, width, style)]
+    lines += [""] if violation.argument else []
+    for first, *more in (wrapped(clean(sentence), width - 4) for sentence in violation.argument):
+        lines += [f"  {first}", *(f"    {line}" for line in more)]
+    lines += (
+        ["", *wrapped(clean(f"Consequence: {violation.damage}"), width)] if violation.damage else []
+    )
+    lines += ["", *wrapped(clean(violation.unless), width)] if violation.unless else []
+    return lines
 
 
 def steps_of(

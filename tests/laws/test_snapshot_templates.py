@@ -7,7 +7,7 @@ import pytest
 
 import tracekit
 from tests.laws.printed_bank import BUGS, LINES, MONEY, NAMES, Bank
-from tracekit.report.finding import finding
+from tracekit.results import finding
 
 SUBSETS = [names for size in range(1, 7) for names in combinations(LINES, size)]
 

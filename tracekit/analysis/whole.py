@@ -163,7 +163,7 @@ def conclude(
     summary = summarize(execution.trace, digest)
     return RunResult(
         trace=amend(summary, accounts=accounts),
-        checks=tuple(amend(result, rests_on=frozen(result.rests_on)) for result in results),
+        checks=tuple(map(_finish_check, results)),
         rests_on=frozen(_rests_on(execution, results)),
         not_checked=not_checked,
         ladder=ladder.summary(results),
@@ -174,6 +174,15 @@ def conclude(
         operation_count=count_operations(execution, results),
         asked=_find_asked(request, execution, results),
     )
+
+
+def _finish_check(result: CheckResult) -> CheckResult:
+    """Returns a check's result as callers see it."""
+    # A check may clear `applicable` only to say how to judge a part in which it examined nothing.
+    is_decided = result.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
+    has_evidence = is_decided or bool(result.suspected) or any(result.examined.values())
+    applicable = result.applicable or has_evidence
+    return amend(result, rests_on=frozen(result.rests_on), applicable=applicable)
 
 
 def _find_asked(

@@ -6,12 +6,19 @@ import json
 import re
 import textwrap
 import unicodedata
-from collections.abc import Container, Sequence
+from collections.abc import Callable, Container, Sequence
 from typing import Any
 
 SHOWN = 120
 """Characters of an unreadable line that a message quotes."""
 UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
+Style = Callable[[str, str], str]
+"""Colors a string according to its role: ``style(text, "violated")``."""
+
+
+def plain(text: str, role: str) -> str:
+    """The style without colors."""
+    return text
 
 
 def listed(names: Sequence[str], last: str = "and") -> str:

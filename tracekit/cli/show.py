@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from tracekit.base import shell
-from tracekit.base.locations import parse_event
 from tracekit.cli.analyze import GROUPS
 from tracekit.cli.completion import offer
 from tracekit.cli.grouped import Brief, GroupedCommand
@@ -19,7 +18,7 @@ from tracekit.cli.one_run import given_options, read_with_settings, run_options
 from tracekit.cli.output import emit
 from tracekit.cli.reading_options import BRIEF_READING
 from tracekit.cli.text import read_one, status, style, width
-from tracekit.errors import TracekitError, nearest
+from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice, as_options, with_lines
 
 if TYPE_CHECKING:
@@ -384,26 +383,11 @@ def _state(execution: Execution, expression: str, found: Detection) -> str:
 
 def row_of(execution: Execution, event: str, option: str = "--around") -> int:
     """The row of the event that an option names. Raises TracekitError TK310 if there is none."""
-    trace = execution.trace
-    row = trace.find(event)
-    if row is not None:
-        return row
-    name = parse_event(event).process
-    near = nearest(name, trace.processes)
-    code = trace.process_code(near[0]) if near else -1
-    rows = (trace.process == code).nonzero()[0] if code >= 0 else []
-    if len(rows):
-        want = f"{trace.event(int(rows[0]))} to {trace.event(int(rows[-1]))}"
-    else:
-        want = "process:seq"
-
-    raise TracekitError(
-        "TK310",
-        f"the trace has no event {event}",
-        at=option,
-        want=want,
-        help="name an event by process:seq, or by the file:line it came from",
-    )
+    try:
+        return execution.trace.row(event)
+    except TracekitError as error:
+        error.at = option
+        raise
 
 
 def _serve(execution: Execution, event: str | None, option: str) -> None:

@@ -97,7 +97,8 @@ class Cut:
         """The smallest consistent cut that contains these events. O(rows x processes)."""
         return cls(order, order.frontiers(rows).max(axis=0, initial=0))
 
-    def __contains__(self, row: int) -> bool:
+    def __contains__(self, row: int | str) -> bool:
+        row = self.order.trace.row(row)
         return bool(self.order.program.index[row] < self.counts[self.order.trace.process[row]])
 
     def __eq__(self, other: object) -> bool:
@@ -257,7 +258,9 @@ class RolledBack:
 
 
 def rollback_line(
-    order: HappensBefore, checkpoints: Int64, failed: Sequence[str] | None = None
+    order: HappensBefore,
+    checkpoints: Int64 | Iterable[int | str],
+    failed: Sequence[str] | None = None,
 ) -> tuple[Cut, tuple[RolledBack, ...]]:
     """The recovery line, and each process's rollback.
 
@@ -271,7 +274,7 @@ def rollback_line(
 
     Parameters
     ----------
-    checkpoints: the rows after which a process's state was saved.
+    checkpoints: the events after which a process's state was saved.
     failed: the names of the processes that lost their state; None for all.
 
     Raises
@@ -281,6 +284,7 @@ def rollback_line(
     _require_known(order, failed or ())
     program = order.program
     owner = order.trace.process
+    checkpoints = order.trace.rows(checkpoints)
     checkpoints = checkpoints[order_by(owner[checkpoints], program.index[checkpoints])]
     saved = program.index[checkpoints] + 1
     sizes = np.diff(program.starts)

@@ -44,7 +44,7 @@ from tracekit.base.arrays import Rows, concat, factorize, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import installed
 from tracekit.base.statements import Assumed, Link, Statement
-from tracekit.base.words import count
+from tracekit.base.words import clean, count
 from tracekit.kernels.engine import kernels
 from tracekit.order.messages.matching import Messages, Origin, deduce
 from tracekit.order.program import ProgramOrder
@@ -65,6 +65,9 @@ MAX_WALKS = 32
 """In that case, the pasts of up to this many events are found by walking back from each."""
 MAX_COMPONENTS = 1 << 31
 """The most components that the full vectors may have (8 GiB)."""
+NODE_FIELDS = (
+    "name", "index", "time_ns", "true_time_ns", "lamport", "vclock", "hlc.physical_ns", "hlc.logical",
+)  # fmt: skip
 
 
 @immutable
@@ -90,7 +93,7 @@ class Edges:
 class HappensBefore:
     """The strict partial order over the events of one trace.
 
-    Methods take rows, singly or as arrays.
+    Methods take the rows or the names of events, singly or as arrays. They return rows.
 
     Fault events are outside the order: they precede nothing, and nothing precedes them.
 
@@ -379,8 +382,8 @@ class HappensBefore:
 
         O(1) per pair once the vectors exist.
         """
-        first = np.asarray(first)
-        second = np.asarray(second)
+        first = self.trace.rows(first)
+        second = self.trace.rows(second)
         process = self.trace.process
         index = self.program.index
         same_process = process[first] == process[second]
@@ -402,8 +405,8 @@ class HappensBefore:
         It is false for events of different processes if one is `unordered`, since then it is
         unknown. A fault is concurrent with everything.
         """
-        first = np.asarray(first)
-        second = np.asarray(second)
+        first = self.trace.rows(first)
+        second = self.trace.rows(second)
         fault = self.trace.kind == Kind.FAULT
         unknown = (self._unordered[first] | self._unordered[second]) & ~(
             fault[first] | fault[second]
@@ -416,7 +419,7 @@ class HappensBefore:
 
         It counts the events of each process in the row's past, including the row itself.
         """
-        rows = np.atleast_1d(np.asarray(rows, np.int64))
+        rows = np.atleast_1d(np.asarray(self.trace.rows(rows), np.int64))
         receive = self.last_receive[rows]
         has_vector = (receive >= 0) & (receive < self.ordered[self.trace.process[rows]])
         out = np.zeros((len(rows), len(self.trace.processes)), np.int64)
@@ -443,7 +446,7 @@ class HappensBefore:
 
         It starts at 1, and is 0 for faults and for events on or after a cycle.
         """
-        rows = np.asarray(rows, np.int64)
+        rows = np.asarray(self.trace.rows(rows), np.int64)
         fault = self.trace.kind[rows] == Kind.FAULT
         receive = self.last_receive[rows]
         if not len(self.receives) or not rows.size:
@@ -455,22 +458,24 @@ class HappensBefore:
         follows_cycle = (receive >= 0) & (at_receive == 0)
         return np.where(follows_cycle | fault, 0, clock)
 
-    def past(self, row: int) -> Rows:
+    def past(self, row: int | str) -> Rows:
         """The rows of all events that happen before one event, sorted by process and program order.
 
         O(size).
 
         `linearized` sorts them causally, and `frontiers` counts them in O(processes).
         """
+        row = self.trace.row(row)
         frontier = self.frontiers(row)[0]
         frontier[self.trace.process[row]] -= 1
         return self._between(np.zeros(len(frontier), np.int64), frontier)
 
-    def future(self, row: int) -> Rows:
+    def future(self, row: int | str) -> Rows:
         """The rows of all events that happen after one event, sorted by process and program order.
 
         O(size + r).
         """
+        row = self.trace.row(row)
         own = int(self.trace.process[row])
         place = int(self.program.index[row])
         high = np.diff(self.program.starts)
@@ -495,7 +500,7 @@ class HappensBefore:
 
         Events on or after a cycle come last, in program order.
         """
-        chosen: Rows = np.asarray(rows, np.int64)
+        chosen: Rows = np.asarray(self.trace.rows(rows), np.int64)
         clock = self.lamport(chosen)
         clock[(clock == 0) & (self.trace.kind[chosen] != Kind.FAULT)] = np.iinfo(np.int64).max
         return chosen[order_by(clock, self.trace.process[chosen], self.program.index[chosen])]
@@ -504,7 +509,7 @@ class HappensBefore:
     def _has_faults(self) -> bool:
         return bool((self.trace.kind == Kind.FAULT).any())
 
-    def path(self, first: int, second: int) -> Rows:
+    def path(self, first: int | str, second: int | str) -> Rows:
         """The rows of a causal chain with the fewest messages from one event to another.
 
         The result is empty if there is no chain.
@@ -512,6 +517,8 @@ class HappensBefore:
         The chain has both events and the send and receive of each message. Steps within a process
         are implied. It takes O(messages between them) for each message of the chain.
         """
+        first = self.trace.row(first)
+        second = self.trace.row(second)
         if not bool(self.precedes(first, second)):
             return np.empty(0, np.int64)
         if self.trace.process[first] == self.trace.process[second]:
@@ -580,13 +587,15 @@ class HappensBefore:
             chain.append(first)
         return np.array(chain[::-1], np.int64)
 
-    def reason(self, first: int, second: int) -> str:
+    def reason(self, first: int | str, second: int | str) -> str:
         """Describes how two events are related.
 
         If the first precedes the second: ``message 207``, ``same process``,
         ``causal (vector clock)`` or ``happens before``. Otherwise: ``after``, ``concurrent`` or
         ``order unknown``.
         """
+        first = self.trace.row(first)
+        second = self.trace.row(second)
         if first in self.senders(second).tolist():
             return self._edge_reason(second)
         if bool(self.precedes(first, second)):
@@ -597,8 +606,9 @@ class HappensBefore:
             return "after"
         return "concurrent" if bool(self.concurrent(first, second)) else "order unknown"
 
-    def senders(self, row: int) -> Rows:
+    def senders(self, row: int | str) -> Rows:
         """The rows of the events that have an edge to this one."""
+        row = self.trace.row(row)
         at = int(self.last_receive[row])
         if at < 0 or self.receives[at] != row:
             return np.empty(0, np.int64)
@@ -651,7 +661,9 @@ class HappensBefore:
     def to_networkx(self, *, guesses: bool = False) -> nx.DiGraph[str]:
         """A graph of named events whose edges have a reason, such as ``message 207``.
 
-        Use it for small traces.
+        Use it for small traces. Each node has its ``row``, ``process``, ``seq`` and ``kind``, and
+        whichever name, times and clocks it records, under the names of their columns. A vector is
+        text, such as ``[2, 0, 1]``, so that the graph can be written as GraphML.
 
         guesses: also link receives without a known send to their likeliest one. Those edges have
             ``guessed=True``.
@@ -660,7 +672,7 @@ class HappensBefore:
 
         graph: nx.DiGraph[str] = nx.DiGraph()
         names = [self.trace.event(row) for row in range(len(self.trace))]
-        graph.add_nodes_from((names[row], {"row": row}) for row in range(len(self.trace)))
+        graph.add_nodes_from(zip(names, _describe_nodes(self.trace), strict=True))
         for p in range(len(self.trace.processes)):
             rows = self.program.of_process(p)
             rows = rows[self.trace.kind[rows] != Kind.FAULT].tolist()
@@ -676,3 +688,22 @@ class HappensBefore:
                 if not graph.has_edge(*ends):
                     graph.add_edge(*ends, reason="message (guessed)", guessed=True)
         return graph
+
+
+def _describe_nodes(trace: Trace) -> list[dict[str, Any]]:
+    """Returns each event's attributes. GraphML has no nulls, lists or control characters."""
+    kinds = [kind.label for kind in Kind]
+    events = zip(trace.process.tolist(), trace.run_seq.tolist(), trace.kind.tolist(), strict=True)
+    nodes = [
+        {"row": row, "process": trace.processes[process], "seq": seq, "kind": kinds[kind]}
+        for row, (process, seq, kind) in enumerate(events)
+    ]
+    for name in NODE_FIELDS:
+        if name not in trace:
+            continue
+        for node, value in zip(nodes, trace.columns[name].to_arrow().to_pylist(), strict=True):
+            if isinstance(value, list | str):
+                node[name] = clean(str(value))
+            elif value is not None:
+                node[name] = value
+    return nodes

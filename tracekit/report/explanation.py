@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from tracekit.base.words import clean, wrapped
-from tracekit.report.finding import Style, finding, plain
+from tracekit.base.words import Style, clean, plain, wrapped
+from tracekit.results import finding
 
 if TYPE_CHECKING:
     from tracekit.explain.why import Explanation

@@ -10,10 +10,9 @@ from collections.abc import Sequence
 import numpy as np
 
 from tracekit.base.arrays import Rows, concat, isin
-from tracekit.base.words import clean
+from tracekit.base.words import Style, clean, plain
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
-from tracekit.report.finding import Style, plain
 from tracekit.trace.schema import Kind
 
 MARKS = {Kind.SEND: "▶", Kind.RECEIVE: "◀", Kind.CRASH: "×", Kind.RESTART: "↻", Kind.FAULT: "!"}

@@ -7,8 +7,16 @@ from datetime import date, timedelta
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import LONG_OUTAGE_NS, MAX_OUTAGES, Outage, Stall
-from tracekit.base.words import clean, count, duration_between, long_duration, time_of_day, wrapped
-from tracekit.report.finding import LABEL, Style
+from tracekit.base.words import (
+    Style,
+    clean,
+    count,
+    duration_between,
+    long_duration,
+    time_of_day,
+    wrapped,
+)
+from tracekit.report.finding import LABEL
 from tracekit.report.stall import describe_note, describe_quote
 from tracekit.results import Verdict
 

@@ -7,8 +7,8 @@ from itertools import groupby
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Note, Quote, Stall, State
-from tracekit.base.words import clean, listed, short_id, shorten_within, wrapped
-from tracekit.report.finding import LABEL, Style
+from tracekit.base.words import Style, clean, listed, short_id, shorten_within, wrapped
+from tracekit.report.finding import LABEL
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
 

@@ -13,19 +13,10 @@ from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.statements import facts_of
-from tracekit.base.words import clean, count, listed, wrapped
+from tracekit.base.words import Style, clean, count, listed, plain, wrapped
 from tracekit.checks.consistency import ladder
 from tracekit.report.accounts import assumptions_block
-from tracekit.report.finding import (
-    LABEL,
-    Style,
-    describe_test,
-    finding,
-    labelled_block,
-    plain,
-    sentences,
-    verdict_block,
-)
+from tracekit.report.finding import LABEL, describe_test, labelled_block, sentences, verdict_block
 from tracekit.report.headline import (
     about_operations,
     name_held,
@@ -41,7 +32,7 @@ from tracekit.report.measurements import (
     notable,
     undecided,
 )
-from tracekit.results import CheckResult, Verdict, Violation
+from tracekit.results import CheckResult, Verdict, Violation, finding
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind
 

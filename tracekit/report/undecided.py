@@ -7,8 +7,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from tracekit.base.statements import facts_of
-from tracekit.base.words import clean, listed, wrapped
-from tracekit.report.finding import LABEL, Style
+from tracekit.base.words import Style, clean, listed, wrapped
+from tracekit.report.finding import LABEL
 from tracekit.report.measurements import NOTHING_EXAMINED, extent
 from tracekit.results import CheckResult, Verdict
 

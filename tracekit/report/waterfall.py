@@ -6,8 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tracekit.analysis.result import RunResult
-from tracekit.base.words import clean, count, duration, wrapped
-from tracekit.report.finding import Style, plain
+from tracekit.base.words import Style, clean, count, duration, plain, wrapped
 
 MAX_NAME_WIDTH = 44
 """Maximum width of a span's name, including its indentation."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from functools import cached_property
@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
@@ -19,6 +20,7 @@ from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.locations import parse_event
 from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import count
+from tracekit.errors import TracekitError, nearest
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.provenance.accounts import Account, accounts_to_store, original_accounts
 from tracekit.trace.provenance.fingerprints import Fingerprint, digest_of
@@ -35,6 +37,8 @@ from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 if TYPE_CHECKING:
     import pandas as pd
+
+    from tracekit.base.event_names import EventNames
 
 
 CSV_METADATA = "tracekit.metadata"
@@ -494,12 +498,14 @@ class Trace:
         codes: NDArray[np.int32] = table[column.array]
         return codes
 
-    def event(self, row: int) -> str:
+    def event(self, row: int | str) -> str:
         """Returns an event's name, such as ``n1:40``."""
+        row = self.row(row)
         return f"{self.processes[self.process[row]]}:{self.run_seq[row]}"
 
-    def source(self, row: int) -> str | None:
+    def source(self, row: int | str) -> str | None:
         """Returns where an event came from, such as ``n1.log:912``, or None if unrecorded."""
+        row = self.row(row)
         source = self.get("source")
         line = self.get("line")
         place = None if source is None else source.at(row)
@@ -510,8 +516,9 @@ class Trace:
             return str(place)
         return f"{place if place is not None else self.path or 'line'}:{number}"
 
-    def place(self, row: int) -> str:
+    def place(self, row: int | str) -> str:
         """Returns an event's source, or else its row in the file, such as ``row 912``."""
+        row = self.row(row)
         return self.source(row) or f"row {row if self.kept is None else self.kept[row]}"
 
     def find(self, event: str) -> int | None:
@@ -538,16 +545,71 @@ class Trace:
         )
         return int(rows[0]) if len(rows) else None
 
-    def fields(self, row: int) -> dict[str, Any]:
+    def row(self, event: int | str) -> int:
+        """Returns the row of an event, given its name, its ``file:line`` or the row itself.
+
+        Raises TracekitError TK310 for a name that no event has.
+        """
+        if not isinstance(event, str):
+            return event
+        row = self.find(event)
+        if row is None:
+            raise self._no_such_event(event)
+        return row
+
+    def rows(self, events: Any) -> NDArray[Any]:
+        """Does what `row` does for one event or a collection of them, and keeps its shape."""
+        if isinstance(events, Set | Iterator):
+            events = list(events)
+        given = np.asarray(events)
+        if given.dtype.kind in "biu":
+            return given
+        if given.dtype.kind == "f":  # An empty list has this type too.
+            return given.astype(np.int64)
+
+        flat = np.asarray(events, object).ravel()
+        names = pa.array([one if isinstance(one, str) else None for one in flat], pa.string())
+        rows = self._event_names.find(names)
+        for at in np.flatnonzero(rows < 0):
+            event: Any = flat[at]
+            if not isinstance(event, str | int | np.integer):
+                raise self._no_such_event(repr(event))
+            rows[at] = self.row(flat[at])
+        return rows.reshape(given.shape)
+
+    @cached_property
+    def _event_names(self) -> EventNames:
+        from tracekit.base.event_names import EventNames
+
+        return EventNames(self.processes, self.process, self.run_seq)
+
+    def _no_such_event(self, event: str) -> TracekitError:
+        """Returns error TK310, with the events of the process whose name is closest."""
+        want = "process:seq"
+        for name in nearest(parse_event(event).process or event, self.processes, 1):
+            numbers = self.run_seq[self.process == self.process_code(name)]
+            if len(numbers):
+                want = f"{name}:{numbers.min()} to {name}:{numbers.max()}"
+        return TracekitError(
+            "TK310",
+            f"the trace has no event {event}",
+            want=want,
+            help="name an event by process:seq, or by the file:line it came from",
+        )
+
+    def fields(self, row: int | str) -> dict[str, Any]:
         """Returns the recorded values of one event, without the absent ones."""
+        row = self.row(row)
         values = {name: column.at(row) for name, column in self.columns.items() if name != RUN_SEQ}
         return {name: value for name, value in values.items() if value is not None}
 
-    def select(self, rows: NDArray[Any] | slice) -> Trace:
-        """Returns the trace of some rows: a mask, numbers or a slice.
+    def select(self, rows: NDArray[Any] | Iterable[int | str] | slice) -> Trace:
+        """Returns the trace of some rows: a mask, numbers, names of events or a slice.
 
         All metadata stays, including coverage.
         """
+        if not isinstance(rows, slice):
+            rows = self.rows(rows)
         return replace(
             self,
             kept=(np.arange(len(self)) if self.kept is None else self.kept)[rows],
@@ -599,7 +661,7 @@ class Trace:
 
         return in_every_reading(declare, self)
 
-    def to_pandas(self) -> pd.DataFrame:
+    def to_pandas(self, *, named: bool = False) -> pd.DataFrame:
         """Returns all columns as a data frame.
 
         Strings become categories, and optional integers ``Int64``.
@@ -607,6 +669,8 @@ class Trace:
         The frame's `attrs` keep the run's declarations, so it can be passed back to
         `tracekit.analyze` or saved with `to_parquet`. If you remove rows, the run no longer counts
         as complete. If calls have no times, the last column, ``tracekit.row``, keeps their order.
+
+        named: index the frame by the names of the events, instead of by their rows.
         """
         import pandas as pd
 
@@ -627,6 +691,8 @@ class Trace:
         if rests_on_row_order(self):
             frame[ROW_NUMBER] = np.arange(len(self))
         table = pd.DataFrame(frame)
+        if named:
+            table.index = pd.Index(self._event_names.to_arrow().to_pandas())
         table.attrs = metadata_of(self)
         return table
 
@@ -639,6 +705,18 @@ DECLARATIONS = (
     "snapshot.total",
 )
 """Fields that a process records once, and that hold until it records them again."""
+
+
+def require_trace(value: object, caller: str) -> None:
+    """Raises TracekitError TK320 unless a public function's argument is a trace."""
+    if not isinstance(value, Trace):
+        raise TracekitError(
+            "TK320",
+            f"the first argument of {caller} must be a Trace",
+            found=type(value).__name__,
+            help="tracekit.read_trace(source) returns the trace of a frame or a file;\n"
+            "a result has its own in result.execution.trace",
+        )
 
 
 def is_converted(trace: Trace) -> bool:

@@ -17,9 +17,8 @@ from tests.examples import recording
 from tracekit import Recorder, analyze
 from tracekit.checks.isolation.levels import LEVELS
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.report.finding import finding
 from tracekit.report.terminal import render
-from tracekit.results import Verdict
+from tracekit.results import Verdict, finding
 from tracekit.trace.trace import Trace
 
 

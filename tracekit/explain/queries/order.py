@@ -13,13 +13,12 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, concat, factorize, order_by
+from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.event_names import MISSING, SHARED, EventNames
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.trace.columns import is_text, numbers_of
 from tracekit.trace.schema import Kind
-
-NAME = r"(?s)^(?P<process>.*):(?P<seq>\d{1,18})$"
 
 
 class Order:
@@ -34,6 +33,8 @@ class Order:
 
     def __init__(self, execution: Execution) -> None:
         self.execution = execution
+        trace = execution.trace
+        self._events = EventNames(trace.processes, trace.process, trace.seq)
         self.error: TracekitError | None = None
         # DuckDB calls from several threads, and the order is computed on demand
         self._lock = threading.Lock()
@@ -70,38 +71,16 @@ class Order:
         is_unordered[self.execution.happens_before.unordered] = True
         return is_unordered
 
-    @cached_property
-    def _index(self) -> tuple[pa.Array, Int64, Int64, Int64]:
-        """Builds the index by which events are looked up.
-
-        It has the process names, the distinct values of seq, a sorted code for each (process, seq),
-        and each code's row.
-        """
-        trace = self.execution.trace
-        places, rank = factorize(trace.seq)
-        codes = trace.process.astype(np.int64) * len(places) + rank
-        rows = order_by(codes)
-        return pa.array(trace.processes, pa.string()), places, codes[rows], rows
-
     def _rows(self, argument: pa.ChunkedArray) -> Int64:
         """The row of each named event.
 
         It is -1 for NULL, and for a name that several events share.
         """
         names = self._names(argument.combine_chunks()).dictionary_encode()
-        processes, places, codes, rows = self._index
-        parts = pc.extract_regex(names.dictionary, NAME)
-        process_codes = pc.index_in(pc.struct_field(parts, "process"), processes)
-        process = numbers_of(process_codes.fill_null(-1)).astype(np.int64)
-        seq = numbers_of(pc.struct_field(parts, "seq").cast(pa.int64()).fill_null(-1))
-
-        # For a seq that does not occur, both ends are the same.
-        low, high = (
-            np.searchsorted(codes, process * len(places) + np.searchsorted(places, place))
-            for place in (seq, seq + 1)
-        )
-        if (low == high).any():
-            found = names.dictionary[int((low == high).argmax())].as_py()
+        rows = self._events.find(names.dictionary)
+        is_missing = rows == MISSING
+        if is_missing.any():
+            found = names.dictionary[int(is_missing.argmax())].as_py()
             self.error = TracekitError(
                 "TK310",
                 "the trace has no such event",
@@ -109,7 +88,7 @@ class Order:
                 want="PROCESS:SEQ, such as n1:40",
             )
             raise self.error
-        by_name: Int64 = concat(np.where(high - low == 1, rows[low], -1), -1)
+        by_name: Int64 = concat(np.where(rows == SHARED, -1, rows), -1)
         return by_name.take(numbers_of(names.indices.fill_null(-1)))
 
     def _names(self, argument: pa.Array) -> pa.Array:

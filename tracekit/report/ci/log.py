@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base import shell
-from tracekit.base.words import clean, count, wrapped
+from tracekit.base.words import Style, clean, count, wrapped
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.ci.outcome import Case, CheckedRun, Outcome, Status
-from tracekit.report.finding import LABEL, Style, describe_test
+from tracekit.report.finding import LABEL, describe_test
 from tracekit.report.headline import caveats, warn_of_stall
 from tracekit.report.terminal import (
     NO_VERDICT,

@@ -6,11 +6,11 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 
-from tracekit.base.words import clean, count, shorten, wrapped
+from tracekit.base.words import Style, clean, count, shorten, wrapped
 from tracekit.inputs.find.table_parts import natural_order
 from tracekit.report.ci.groups import RunGroup, count_statuses, name_runs
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status, list_statuses
-from tracekit.report.finding import LABEL, Style
+from tracekit.report.finding import LABEL
 from tracekit.report.headline import caveats
 from tracekit.trace.run import PROGRESS
 
