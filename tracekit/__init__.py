@@ -19,15 +19,15 @@ if TYPE_CHECKING:
     from tracekit.api.result import CheckFailed, Result
     from tracekit.api.show import show
     from tracekit.api.shrink import shrink
+    from tracekit.api.simulate import simulate
     from tracekit.api.sql import sql
     from tracekit.errors import TracekitError
     from tracekit.execution import Execution, Options
     from tracekit.history.intervals import Operation
-    from tracekit.inputs.whole.one_file import read_trace, read_traces
+    from tracekit.inputs.whole.python_files import read_trace, read_traces, write_parquet
     from tracekit.order import cuts, predicates
     from tracekit.results import CheckResult, Verdict, Violation
     from tracekit.testing import assert_holds, assert_linearizable
-    from tracekit.trace.parquet import write_parquet
     from tracekit.trace.recorder import Recorder
     from tracekit.trace.run import Run
     from tracekit.trace.trace import Trace
@@ -41,16 +41,17 @@ _HOMES = {
     "TracekitError": "tracekit.errors",
     "Execution": "tracekit.execution",
     "Options": "tracekit.execution",
-    "read_trace": "tracekit.inputs.whole.one_file",
-    "read_traces": "tracekit.inputs.whole.one_file",
+    "read_trace": "tracekit.inputs.whole.python_files",
+    "read_traces": "tracekit.inputs.whole.python_files",
     "shrink": "tracekit.api.shrink",
+    "simulate": "tracekit.api.simulate",
     "sql": "tracekit.api.sql",
     "show": "tracekit.api.show",
     "CheckResult": "tracekit.results",
     "Result": "tracekit.api.result",
     "Verdict": "tracekit.results",
     "Violation": "tracekit.results",
-    "write_parquet": "tracekit.trace.parquet",
+    "write_parquet": "tracekit.inputs.whole.python_files",
     "Recorder": "tracekit.trace.recorder",
     "Run": "tracekit.trace.run",
     "Trace": "tracekit.trace.trace",
@@ -61,7 +62,7 @@ _MODULES = {"cuts": "tracekit.order.cuts", "predicates": "tracekit.order.predica
 __all__ = [
     "CheckFailed", "CheckResult", "Execution", "Operation", "Options", "Recorder", "Result", "Run", "Trace",
     "TracekitError", "Verdict", "Violation", "analyze", "assert_holds", "assert_linearizable", "cuts", "predicates",
-    "read_trace", "read_traces", "show", "shrink", "sql", "write_parquet",
+    "read_trace", "read_traces", "show", "shrink", "simulate", "sql", "write_parquet",
 ]  # fmt: skip
 
 

@@ -14,12 +14,14 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from tracekit.base.plugins import installed, named
+from tracekit.errors import TracekitError, nearest
 
 if TYPE_CHECKING:
     from tracekit.trace.trace import Trace
 
 NETWORKS = ("sync", "async", "partial-sync")
 TRANSPORTS = ("sim", "tcp")
+MAX_NODES = 1000
 
 
 @dataclass(frozen=True)
@@ -123,6 +125,26 @@ class Protocol:
 def protocols() -> Mapping[str, Protocol]:
     """Every installed protocol by name."""
     return dict(sorted(installed("tracekit.protocols", _adopt).items()))
+
+
+def find_protocol(name: str) -> Protocol:
+    """Returns an installed protocol. Raises TracekitError TK401 if none has this name."""
+    known = protocols()
+    if name not in known:
+        raise TracekitError(
+            "TK401",
+            f"unknown protocol {name}",
+            want=", ".join(known),
+            near=nearest(name, known),
+            help="tracekit list protocols lists all protocols",
+        )
+    return known[name]
+
+
+def parse_faults(text: str) -> tuple[str, ...]:
+    """Returns the faults in a comma-separated list, in which ``none`` stands for nothing."""
+    names = (name.strip() for name in text.split(","))
+    return tuple(name for name in names if name not in ("", "none"))
 
 
 def _adopt(name: str, offer: object) -> dict[str, Protocol]:

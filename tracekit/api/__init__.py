@@ -24,7 +24,7 @@ from tracekit.history.models.model import Model
 from tracekit.history.models.user import model_of
 from tracekit.inputs.recognize.choice import parse_choices, with_lines
 from tracekit.inputs.settings import Settings as RunSettings
-from tracekit.inputs.whole.python_values import Source, not_a_run, trace_of
+from tracekit.inputs.whole.python_values import Source, trace_of
 
 if TYPE_CHECKING:
     from tracekit.monitors.loading import MonitorSource
@@ -166,7 +166,6 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
 
 
 def _analyze(source: Source | Execution, keywords: Settings) -> RunResult:
-    _reject_result(source)
     settings = settings_of(keywords)
     progress = keywords.get("progress")
     if isinstance(source, Execution):
@@ -176,12 +175,6 @@ def _analyze(source: Source | Execution, keywords: Settings) -> RunResult:
     ) as analyst:
         trace = trace_of(source, settings, analyst.read)
         return analyst.check(trace, settings, _options(Options(), settings, keywords), progress)
-
-
-def _reject_result(source: object) -> None:
-    """A result iterates over the names of its checks, which must not be taken for paths."""
-    if isinstance(source, RunResult):
-        raise not_a_run(source)
 
 
 def _resources(keywords: Settings) -> Resources:
@@ -227,7 +220,6 @@ def result_of(source: Result | Source | Execution, keywords: Settings) -> Result
 
 def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
     """The run as the keywords describe it, not yet checked. Raises as `analyze` does."""
-    _reject_result(source)
     settings = settings_of(keywords)
     options = _options(
         source.options if isinstance(source, Execution) else Options(), settings, keywords

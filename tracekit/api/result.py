@@ -7,13 +7,17 @@ from __future__ import annotations
 
 import os
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from tracekit.analysis.result import RunResult
 from tracekit.base.ci_commands import defuse
 
 if TYPE_CHECKING:
     import pandas as pd
+    from plotly.graph_objects import Figure
+
+    from tracekit.order.cuts import Cut
+    from tracekit.results import Violation
 
 
 @dataclass(frozen=True, repr=False)
@@ -36,6 +40,96 @@ class Result(RunResult):
         from tracekit.report.notebook import data_frame
 
         return data_frame(self)
+
+    def events(self, which: Any = None) -> pd.DataFrame:
+        """The events as a frame that is indexed by their names, such as ``n1:41``.
+
+        Unlike in `Trace.to_pandas`, ``value`` holds numbers, strings and lists instead of JSON.
+
+        which: the names or rows of some events, such as ``order.past("n1:41")``. Default: all.
+        """
+        from tracekit.report.figures import frames, subjects
+
+        return frames.events_frame(subjects.whole_run(self).trace, which)
+
+    def witness(self, violation: Violation | int | None = None) -> pd.DataFrame:
+        """A violation's story as a frame, indexed like `events`. It is empty if there is none.
+
+        The columns ``step``, ``text``, ``link`` and ``culprit`` come before the events' own.
+
+        violation: a violation, or its position in `violations`. Default: the first.
+        """
+        from tracekit.analysis.causes import with_server_events
+        from tracekit.report.figures import frames, subjects
+
+        execution = with_server_events(self.require_execution(), self.checks)
+        return frames.witness_frame(execution.trace, subjects.find_violation(self, violation))
+
+    def state(self, at: int | str | Cut) -> pd.DataFrame:
+        """Every process's state after an event, as ``tracekit show --at`` prints it, or at a cut.
+
+        Each process has a row. The columns are grouped by table: ``state["Raft"]["term"]``. A value
+        that is not known is missing, and ``attrs["caveats"]`` says how the processes were lined
+        up. A table has at most the 100 processes and the 100 keys that changed last.
+        """
+        from tracekit.report.figures import frames, subjects
+
+        return frames.state_frame(subjects.whole_run(self), at)
+
+    def snapshot(self, id: int | str | None = None) -> Cut:
+        """The cut of the first snapshot with this ``snapshot.id``, or of the run's first snapshot.
+
+        A marker that makes a process record its state is outside the cut.
+
+        Raises TracekitError TK320 if the run does not show when each process recorded its state.
+        """
+        from tracekit.report.figures.subjects import find_snapshot
+
+        return find_snapshot(self, id).to_cut(self.require_execution())
+
+    def plot(
+        self,
+        violation: Violation | int | None = None,
+        *,
+        around: int | str | None = None,
+        where: Any = None,
+        cut: Cut | int | str | None = None,
+        to_scale: bool = False,
+    ) -> Figure:
+        """The space-time diagram as a Plotly figure: of the first violation, or else of the run.
+
+        Hover over an event to see its clocks. Each point names its event in ``customdata``.
+
+        Parameters
+        ----------
+        violation: a violation, or its position in `violations`. Its steps are numbered.
+        around: draw this event, the 20 on each side, and the other ends of their messages.
+        where: draw just these events: a condition as for ``tracekit show --where``, a list of names
+            or rows, or a part or a mask of the frame `events`.
+        cut: a `Cut`, or the id of a snapshot. Default: the violation's snapshot, or the first one.
+        to_scale: place the events by their times, instead of evenly in causal order.
+
+        Raises
+        ------
+        TracekitError: TK241 for more than 2,000 events, and TK242 for none; TK310 for an unknown
+            event; TK320 for another wrong argument.
+        """
+        from tracekit.report.figures.diagram import Diagram
+        from tracekit.report.figures.scene import choose_scene
+
+        scene = choose_scene(self, violation, around=around, where=where, cut=cut)
+        return Diagram(scene, to_scale=to_scale).draw()
+
+    def charts(self) -> dict[str, Figure]:
+        """The report's charts for which the run has data, as Plotly figures.
+
+        Their names are ``latency``, ``staleness``, ``messages``, ``progress``, ``offsets`` and
+        ``drift``.
+        """
+        from tracekit.report.figures.subjects import whole_run
+        from tracekit.report.html.charts import charts_by_name
+
+        return charts_by_name(whole_run(self))
 
     def write_html(self, path: str | os.PathLike[str], *, lines: str = "used") -> None:
         """Writes the interactive report, one file that needs no network.

@@ -11,7 +11,7 @@ from tracekit.base.words import listed
 from tracekit.cli.completion import offer
 from tracekit.cli.output import emit
 from tracekit.cli.text import progress, status, writable
-from tracekit.errors import TracekitError, nearest
+from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
     from tracekit.analysis.result import RunResult
@@ -35,17 +35,10 @@ class Protocols(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        name = args[0]
-        known = self.list_commands(ctx)
-        if name not in known and not name.startswith("-"):
-            near = nearest(name, known)
-            raise TracekitError(
-                "TK401",
-                f"unknown protocol {name}",
-                want=", ".join(known),
-                near=near,
-                help="tracekit list protocols lists all protocols",
-            )
+        from tracekit.protocols import find_protocol
+
+        if not args[0].startswith("-"):
+            find_protocol(args[0])  # Its error suggests similar names.
         return super().resolve_command(ctx, args)
 
 
@@ -67,10 +60,12 @@ def command() -> None:
 
 def _command(protocol: Protocol) -> click.Command:
     """The protocol's own command."""
+    from tracekit.protocols import MAX_NODES
+
     options: list[click.Parameter] = [
         click.Option(
             ["--nodes"],
-            type=click.IntRange(1, 1000),
+            type=click.IntRange(1, MAX_NODES),
             default=protocol.default_nodes,
             metavar="N",
             help=f"Run the protocol on this many nodes (at least {protocol.minimum_nodes}). "
@@ -231,7 +226,7 @@ def _schedules(protocol: Protocol) -> str:
 def _run(
     protocol: Protocol, faults: str | None, runs: int | None, output: str, **values: Any
 ) -> int:
-    from tracekit.protocols import Simulation
+    from tracekit.protocols import Simulation, parse_faults
 
     writable(output, "--output")
     if not output.endswith(".parquet"):
@@ -247,11 +242,7 @@ def _run(
             ),
         )
 
-    wanted = (
-        None
-        if faults is None
-        else tuple(f.strip() for f in faults.split(",") if f.strip() not in ("", "none"))
-    )
+    wanted = None if faults is None else parse_faults(faults)
     settings = {
         name.removeprefix("setting_"): values.pop(name)
         for name in list(values)
@@ -280,23 +271,18 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
 
     Writes that run, or else the last one.
     """
-    from dataclasses import replace
-
-    from tracekit.analysis.whole import analyze
+    from tracekit.api.simulate import try_seeds
     from tracekit.trace.parquet import write_parquet
 
     events = 0
     done = 0
     result = None
     with status(f"{protocol.name}: {runs} runs") as say:
-        for seed in range(simulation.seed, simulation.seed + runs):
-            trace = protocol.simulate(replace(simulation, seed=seed), None)
-            result = analyze(trace)
+        for trace, result in try_seeds(protocol, simulation, runs):
             done += 1
             events += len(trace)
-            if result.exit_code:
-                break
-            say(f"{protocol.name}: {done} of {runs} runs hold, {events:,} events")
+            if not result.exit_code:
+                say(f"{protocol.name}: {done} of {runs} runs hold, {events:,} events")
 
     assert result is not None, "there is one run or more"
     write_parquet(trace, output)

@@ -297,6 +297,7 @@ def _assemble(
         declarations_in,
         removed_rows,
         restore_integers,
+        restore_quotes,
     )
 
     metadata = declarations_in(schema)
@@ -316,6 +317,7 @@ def _assemble(
     twice_named: list[SetAside] = []
     data = read(wanted, processes, twice_named)
     data |= restore_integers(metadata, data)
+    data |= restore_quotes(metadata, data)
     unsigned = _handle_unsigned(schema, data)
     trace = assemble(
         data,

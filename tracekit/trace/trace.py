@@ -562,10 +562,8 @@ class Trace:
         if isinstance(events, Set | Iterator):
             events = list(events)
         given = np.asarray(events)
-        if given.dtype.kind in "biu":
-            return given
-        if given.dtype.kind == "f":  # An empty list has this type too.
-            return given.astype(np.int64)
+        if given.dtype.kind in "biuf":
+            return given if given.size else given.astype(np.int64)  # An empty list gives floats.
 
         flat = np.asarray(events, object).ravel()
         names = pa.array([one if isinstance(one, str) else None for one in flat], pa.string())

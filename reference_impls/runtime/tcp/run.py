@@ -6,8 +6,9 @@ import asyncio
 import os
 import signal
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Coroutine, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -35,8 +36,7 @@ def run_processes(plan: Plan) -> tuple[Trace, Nemesis]:
 
     Returns the joined trace, with its clocks and coverage, and the nemesis with its faults.
 
-    Do not call it from an event loop. SIGINT, SIGTERM and SIGHUP end the run first, and then have
-    their usual effect.
+    SIGINT, SIGTERM and SIGHUP end the run first, and then have their usual effect.
 
     Raises
     ------
@@ -60,13 +60,33 @@ def run_processes(plan: Plan) -> tuple[Trace, Nemesis]:
     caught: list[int] = []
     try:
         with TemporaryDirectory(prefix="tracekit-") as folder:
-            cluster = asyncio.run(_run(plan, Path(folder), caught))
+            cluster = _complete(_run(plan, Path(folder), caught))
             return _join_logs(cluster), cluster.nemesis
     except asyncio.CancelledError:
         if not caught:
             raise
     signal.raise_signal(caught[0])
     raise SystemExit(128 + caught[0])
+
+
+def _complete(run: Coroutine[None, None, ProcessCluster]) -> ProcessCluster:
+    """Does what `asyncio.run` does, also in a notebook, whose thread already runs an event loop."""
+    if not _is_in_event_loop():
+        return asyncio.run(run)
+    with closing(asyncio.new_event_loop()) as loop, ThreadPoolExecutor(1) as thread:
+        task = loop.create_task(run)
+        try:
+            return thread.submit(loop.run_until_complete, task).result()
+        except KeyboardInterrupt:
+            loop.call_soon_threadsafe(task.cancel)
+            raise
+
+
+def _is_in_event_loop() -> bool:
+    try:
+        return asyncio.get_running_loop().is_running()
+    except RuntimeError:
+        return False
 
 
 def deadline(simulation: Simulation) -> float:

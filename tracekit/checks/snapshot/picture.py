@@ -23,11 +23,7 @@ def snapshot_picture(ledgers: Ledgers, number: int) -> Violation:
     rows = s.rows[states.at[:MAX_STATES]]
     rows = rows[s.execution.happens_before.lamport(rows).argsort(kind="stable")]
     cut = ledgers.find_cut(states)
-    starts = s.execution.program_order.starts
-    counts = {
-        s.names[process]: int(cut[process] - starts[process])
-        for process in np.flatnonzero(cut < UNRECORDED)
-    }
+    counts = _count_included(s, cut)
     markers = _find_crossing_markers(s, cut)
     moment = None
     if counts and len(markers) <= MAX_PICTURED_MARKERS:
@@ -39,6 +35,41 @@ def snapshot_picture(ledgers: Ledgers, number: int) -> Violation:
             "markers": list(map(s.event, markers)),
         }
     return Violation("snapshot", "", s.execution.witness(rows), moment=moment)
+
+
+def cut_before_markers(ledgers: Ledgers, number: int) -> dict[str, int]:
+    """Returns how many events each recorded state includes, without the marker that prompted it.
+
+        A: | record  send marker
+        B:                        receive marker | record
+
+    This snapshot is correct, but its cut has a receive without its send. A marker changes no
+    state, so B's side moves in front of it. It never moves past a message of the computation.
+    """
+    s = ledgers.s
+    cut = ledgers.find_cut(ledgers.catalog.select(ledgers.r.states, number))
+    sent, received, _ = s.execution.derive(_list_markers)
+    receiver = s.process[received]
+    computes = s.kind(Kind.SEND, Kind.RECEIVE) & ~s.own
+    computes[concat(sent, received)] = False
+    steps = np.flatnonzero(computes)
+    is_adjacent = np.searchsorted(steps, received) == np.searchsorted(steps, cut[receiver])
+    may_move = is_adjacent & (cut[receiver] < UNRECORDED)
+
+    # A process may forward markers before it records, so one move can call for another.
+    while True:
+        moves = may_move & (received < cut[receiver]) & (sent >= cut[s.process[sent]])
+        if not moves.any():
+            return _count_included(s, cut)
+        np.minimum.at(cut, receiver[moves], received[moves])
+
+
+def _count_included(s: Snapshots, cut: Int64) -> dict[str, int]:
+    starts = s.execution.program_order.starts
+    return {
+        s.names[process]: int(cut[process] - starts[process])
+        for process in np.flatnonzero(cut < UNRECORDED)
+    }
 
 
 def _find_crossing_markers(s: Snapshots, cut: Int64) -> Int64:

@@ -90,26 +90,19 @@ def read_traces(
     *,
     lines: Lines | None = None,
 ) -> list[Trace]:
-    """Reads every run in a file, in order.
+    """Reads every run in one file, in order. An unknown format is not drafted unless asked for.
 
-    Parameters
-    ----------
-    path: a file; ``-`` for standard input, or a pipe; a folder or an archive with a Jepsen test or
-        a partitioned table; or, if there is no such file, the name of a sample.
-    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft
-        one. If you give several, the one that skips the fewest rows is used. By default, the format
-        is detected from the content.
-    lines: what the lines of a log mean, as for `analyze`.
-
-    Raises
-    ------
-    TracekitError: TK1xx for native files; TK201 if the format is unknown or ambiguous; TK202 for an
-        unknown format name; TK2xx from a format's reader.
+    `tracekit.read_traces` describes the parameters, and takes any source.
     """
+    return read_file(path, choices_of(format, lines), progress)
+
+
+def choices_of(format: str | Sequence[str] | None, lines: Lines | None) -> tuple[Choice, ...]:
+    """Returns the ways of reading that the parameters of `read_traces` allow."""
     choices = parse_choices([format] if isinstance(format, str) else format or ())
     if described := as_lines(lines):
         choices = (*choices, ByLines(tuple(described)))
-    return read_file(path, choices, progress)
+    return choices
 
 
 def read_file(

@@ -20,6 +20,7 @@ from tracekit.history.canonical import plain
 from tracekit.history.intervals import REQUIRED, Operation, Values, columns_of, trace_of_operations
 from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
+from tracekit.inputs.find.paths import find_files
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.parse.times.looks import COLUMNS
 from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice
@@ -28,7 +29,7 @@ from tracekit.inputs.recognize.near_traces import is_better, needs_draft
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs
 from tracekit.inputs.whole.one_file import read_file
-from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
+from tracekit.inputs.whole.runs import Inputs, read_run, read_runs, require_runs
 from tracekit.trace.building.assemble import validate_columns
 from tracekit.trace.building.steps import micro_operation
 from tracekit.trace.damage.repetitions import without_repetitions
@@ -67,7 +68,14 @@ def trace_of(
     TracekitError: as `read_run`; TK320 for a value that is not a source; TK321 for an operation
         that cannot be read.
     """
-    return read_run(_logs_of(source, settings), settings, _warn, gather=gather)
+    return read_run(_logs_of(source, settings), settings, warn, gather=gather)
+
+
+def traces_of(source: Source, settings: Settings) -> list[Trace]:
+    """Does what `trace_of` does for a source that may hold several runs."""
+    logs = _logs_of(source, settings)
+    files = find_files([log for log in logs if isinstance(log, str)])
+    return list(require_runs(logs, files, settings, warn).runs)
 
 
 def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
@@ -79,6 +87,8 @@ def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
     if hasattr(source, "__arrow_c_stream__"):
         return [_read_frame(source, settings)]
     if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes):
+        raise not_a_run(source)
+    if hasattr(source, "verdict"):  # A result lists the names of its checks, which are not paths.
         raise not_a_run(source)
     members: list[Any] = list(source)
     if members and all(isinstance(member, str | os.PathLike | Trace) for member in members):
@@ -94,7 +104,8 @@ def not_a_run(value: object) -> TracekitError:
     )
 
 
-def _warn(note: str) -> None:
+def warn(note: str) -> None:
+    """Tells a Python program's user what a command would print as a note."""
     import logging
 
     logging.getLogger("tracekit").warning("%s", defuse(clean(note)))
@@ -119,19 +130,36 @@ def _read_frame(source: Any, settings: Settings) -> Trace:
 
 def _split_columns(source: Any) -> tuple[dict[str, Values], Any]:
     """Returns the columns of a table, and its metadata."""
-    from tracekit.trace.tables.table_metadata import own_entries
+    from tracekit.trace.tables.table_metadata import DECODED, own_entries
 
     if hasattr(source, "iloc"):
         source = _with_times_of_index(source)
         validate_columns([str(name) for name in source.columns], "table")
         columns = {str(name): _from_pandas(series) for name, series in source.items()}
         metadata = own_entries(source.attrs)
+        if isinstance(columns.get("value"), list) and DECODED in metadata:
+            del metadata[DECODED]
+            columns["value"] = _encode_values(source["value"])
     else:
         table = pa.table(source)
         validate_columns(table.column_names, "table")
         columns = {name: table[name].combine_chunks() for name in table.column_names}
         metadata = table.schema.metadata
     return columns, metadata
+
+
+def _encode_values(series: Any) -> list[str | None]:
+    """Undoes the decoding of `Result.events`. None is a recorded null, and NaN is no value."""
+    texts: list[str | None] = []
+    for value, is_missing in zip(series, series.isna(), strict=True):
+        if is_missing and value is not None:
+            texts.append(None)
+            continue
+        try:
+            texts.append(exact_json.dumps(value))
+        except (TypeError, ValueError):  # The user has put another kind of object in its place.
+            texts.append(_as_field("value", [value])[0].as_py())
+    return texts
 
 
 def _read_table(columns: dict[str, Values], metadata: Any, choices: Sequence[Choice]) -> Trace:

@@ -223,7 +223,6 @@ def read_run(
         input.
     """
     arguments = [source for source in sources if isinstance(source, str)]
-    loaded = [source for source in sources if isinstance(source, Trace)]
     files = find_files(arguments)
     if output and any(same_file(source, output) for source in (*files.on_disk, *settings.files)):
         raise TracekitError(
@@ -233,12 +232,7 @@ def read_run(
             help="write to another file",
         )
 
-    config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
-    inputs = gather(files, config, read, loaded=loaded, merge_spans=True)
-    for line in inputs.notes:
-        note(line)
-    if inputs.errors:
-        raise max(inputs.errors.values(), key=lambda error: error.help is not None)
+    inputs = require_runs(sources, files, settings, note, read, gather)
     if len(inputs.runs) == 1:
         return next(iter(inputs.runs))
     if len(files.paths) == 1:
@@ -260,6 +254,25 @@ def read_run(
         found=f"{len(inputs.runs)} runs",
         help="give one run at a time; if these files are the logs of one run, name each of them",
     )
+
+
+def require_runs(
+    sources: Sequence[str | Trace],
+    files: Files,
+    settings: Settings,
+    note: Callable[[str], None],
+    read: Reader = read_file,
+    gather: Callable[..., Inputs] = read_runs,
+) -> Inputs:
+    """Reads the runs in some sources and their files, or raises the most helpful error."""
+    loaded = [source for source in sources if isinstance(source, Trace)]
+    config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
+    inputs = gather(files, config, read, loaded=loaded, merge_spans=True)
+    for line in inputs.notes:
+        note(line)
+    if inputs.errors:
+        raise max(inputs.errors.values(), key=lambda error: error.help is not None)
+    return inputs
 
 
 def unjoined_logs(runs: Origins, config: Config) -> list[str]:

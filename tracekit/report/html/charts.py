@@ -1,7 +1,5 @@
 """Charts of a run as Plotly figures, for the report and for notebooks.
 
-A typical call is ``latency(execution).show()``.
-
 Each point names its event in ``customdata``. Strings from the trace are escaped, because Plotly
 interprets some markup.
 """
@@ -55,7 +53,12 @@ _CHARTS: list[_Draw] = []
 
 def charts(execution: Execution) -> list[Figure]:
     """All charts for which the run has data."""
-    return [_as_figure(chart) for chart in _draw_all(execution)]
+    return list(charts_by_name(execution).values())
+
+
+def charts_by_name(execution: Execution) -> dict[str, Figure]:
+    """The same charts, by the names of their functions."""
+    return {name: _as_figure(chart) for name, chart in _draw_all(execution).items()}
 
 
 def charts_as_json(execution: Execution) -> bytes:
@@ -63,12 +66,12 @@ def charts_as_json(execution: Execution) -> bytes:
 
     It does without Plotly, which takes longer to load than the charts take to compute.
     """
-    drawn = _draw_all(execution)
+    drawn = list(_draw_all(execution).values())
     return orjson.dumps(drawn, default=lambda numbers: numbers.tolist()) if drawn else b""
 
 
-def _draw_all(execution: Execution) -> list[Chart]:
-    return [chart for draw in _CHARTS if (chart := draw(execution))]
+def _draw_all(execution: Execution) -> dict[str, Chart]:
+    return {draw.__name__: chart for draw in _CHARTS if (chart := draw(execution))}
 
 
 def _chart(draw: _Draw) -> Callable[[Execution], Figure | None]:
@@ -180,8 +183,8 @@ def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
                 "layer": "below",
                 "fillcolor": colours[state],
                 "line": {"width": 0},
-                "name": _label(state, 24),
-                "legendgroup": _label(state, 24),
+                "name": label(state, 24),
+                "legendgroup": label(state, 24),
                 "showlegend": is_new_state,
             }
         )
@@ -230,7 +233,7 @@ def messages(execution: Execution) -> Chart | None:
     senders, receivers = np.divmod(used_cells, side)
     counts = count_by_cell[used_cells].tolist()
 
-    labels = [_label(names[code], 12) for code in busiest.tolist()]
+    labels = [label(names[code], 12) for code in busiest.tolist()]
     opacities = [0.08 + 0.62 * number / count_by_cell.max() for number in counts]
     tooltips = [
         f"{labels[sender]} to {labels[receiver]}: {count(number, 'message')}"
@@ -324,9 +327,7 @@ def _clock_lines(execution: Execution) -> list[tuple[str, Any]]:
     names = execution.trace.processes
     readings = Readings.of(execution.trace, execution.happens_before)
     pairs = readings.pairs(order_by(-readings.exchanges)[:MAX_PAIRS])
-    lines = [
-        (f"{_label(names[p.first], 12)}, {_label(names[p.second], 12)}", p.line) for p in pairs
-    ]
+    lines = [(f"{label(names[p.first], 12)}, {label(names[p.second], 12)}", p.line) for p in pairs]
     return [(name, line) for name, line in lines if line is not None]
 
 
@@ -374,11 +375,11 @@ def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) ->
     return {
         "type": "scatter",
         "mode": "markers",
-        "name": _label(name, 24),
+        "name": label(name, 24),
         "x": seconds[chosen],
         "y": height[chosen],
         "customdata": events,
-        "text": [_label(event, 60) for event in events],
+        "text": [label(event, 60) for event in events],
         "hovertemplate": "%{text}: %{y}",
     }
 
@@ -394,7 +395,10 @@ def _figure(title: str, traces: list[dict[str, Any]], **layout: Any) -> Chart:
     return {"data": traces, "layout": {"title": {"text": title}, "barmode": "overlay", **layout}}
 
 
-def _label(text: object, longest: int) -> str:
+def label(text: object, longest: int) -> str:
     """Shortens a string and escapes Plotly's markup in it."""
     shown = visible(str(text)[: longest + 1])
-    return html.escape(shown if len(shown) <= longest else f"{shown[: longest - 1]}…", quote=False)
+    if len(shown) > longest:
+        shown = f"{shown[: longest - 1]}…"
+    # A notebook would typeset what lies between two dollar signs as TeX.
+    return html.escape(shown, quote=False).replace("$", "&#36;")

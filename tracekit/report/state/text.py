@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, Rows, order_by
+from tracekit.base.arrays import Bool, Int64, Rows, order_by
 from tracekit.base.words import clean, count, shorten
 from tracekit.execution import Execution
 from tracekit.inputs.read.descriptions.linking.names import in_natural_order
@@ -31,23 +32,24 @@ LEGEND = f"* changed by this event   {UNKNOWN} unknown   {NOTHING} nothing recor
 
 
 class GlobalState:
-    """The state after all events up to one position of a causal order.
+    """The state after some events.
 
-    position: shape (n,): each row's position in that order.
+    position: shape (n,): each row's position in a causal order.
+    includes: shape (n,): whether each event has happened.
     """
 
-    def __init__(self, execution: Execution, position: Rows, last: int) -> None:
+    def __init__(self, execution: Execution, position: Rows, includes: Bool) -> None:
         self.trace = execution.trace
         self.position = position
-        self.includes = position <= last
+        self.includes = includes
 
     def read_columns(
         self, table: StateTable, keys: Sequence[int], process: int
-    ) -> Iterator[tuple[str, str]]:
-        """One row of a table: the heading and the text of each cell."""
+    ) -> Iterator[tuple[str, Any]]:
+        """One row of a table: the heading and the contents of each cell."""
         for series in table.series:
             if not series.is_keyed:
-                yield series.name, self.read(series, process)
+                yield series.name, self.read_cell(series, process)
         for key in keys:
             if key == ALL_KEYS:
                 title = ""
@@ -55,20 +57,29 @@ class GlobalState:
                 title = f"{table.keys.word} {table.keys.names.at(key)}: ".lstrip()
             for series in table.series:
                 if series.is_keyed:
-                    yield title + series.name, self.read(series, process, key)
+                    yield title + series.name, self.read_cell(series, process, key)
             if table.logs:
                 yield f"{title}log", self._describe_log(table.logs, process, key)
         for lifetimes in table.lifetimes:
             yield lifetimes.name, self._list_items(lifetimes, process)
 
+    def read_cell(self, series: Series, process: int, key: int = ALL_KEYS) -> Any:
+        """What a table shows of a variable."""
+        return self.read(series, process, key)
+
     def read(self, series: Series, process: int, key: int = ALL_KEYS) -> str:
-        """A variable's value."""
+        """A variable's value, as text."""
+        assignment = self.find_assignment(series, process, key)
+        if assignment is None:
+            return series.initially
+        return _format_value(series.values, assignment) or UNKNOWN
+
+    def find_assignment(self, series: Series, process: int, key: int) -> int | None:
+        """The index of a variable's last assignment, if it has had one."""
         applies = (series.keys == key) | (series.keys == ALL_KEYS)
         applies &= self.includes[series.rows] & (self.trace.process[series.rows] == process)
         assignments = np.flatnonzero(applies)
-        if not len(assignments):
-            return series.initially
-        return _format_value(series.values, assignments[-1]) or UNKNOWN
+        return int(assignments[-1]) if len(assignments) else None
 
     def sort_by_recency(self, labels: Int64, rows: Rows) -> list[int]:
         """The distinct labels of some events, most recent first, and those still to come last."""
@@ -114,8 +125,8 @@ class GlobalState:
 
 def format_state(execution: Execution, position: Rows, row: int, width: int) -> str:
     """All tables after the event in a row. `position` is as for `GlobalState`."""
-    now = GlobalState(execution, position, position[row])
-    before = GlobalState(execution, position, position[row] - 1)
+    now = GlobalState(execution, position, position <= position[row])
+    before = GlobalState(execution, position, position < position[row])
     outages = find_outages(execution)
     tables = [
         _format_table(table, now, before, outages, row, width)
@@ -129,10 +140,10 @@ def format_state(execution: Execution, position: Rows, row: int, width: int) -> 
 def _format_table(
     table: StateTable, now: GlobalState, before: GlobalState, outages: Series, row: int, width: int
 ) -> str:
-    all_keys = _rank_keys(table, now, row)
+    all_keys = rank_keys(table, now, row)
     by_name = {str(table.keys.names.at(key)): key for key in all_keys[: table.shown_keys]}
     keys = [by_name[name] for name in in_natural_order(by_name)] or [ALL_KEYS]
-    processes = _choose_processes(table, now)
+    processes = choose_processes(table, now, MAX_PROCESSES)
 
     lines = [
         [table.title, *(heading for heading, _ in now.read_columns(table, keys, processes[0]))]
@@ -158,21 +169,24 @@ def _format_table(
     return "\n".join([text, *notes])
 
 
-def _rank_keys(table: StateTable, now: GlobalState, row: int) -> list[int]:
+def rank_keys(table: StateTable, now: GlobalState, row: int | None) -> list[int]:
     """The keys that are ever assigned: the event's own, and then those that changed last."""
     rows = np.concatenate(
         [now.position[:0], *(series.rows[series.keys != ALL_KEYS] for series in table.assigned)]
     )
     keys = now.sort_by_recency(table.keys.of_row[rows], rows)
+    if row is None:
+        return keys
     return sorted(keys, key=lambda key: key != table.keys.of_row[row])
 
 
-def _choose_processes(table: StateTable, now: GlobalState) -> list[int]:
+def choose_processes(table: StateTable, now: GlobalState, most: int) -> list[int]:
+    """The processes of a table. If there are too many, those that were active last."""
     members = set(table.processes.tolist())
-    if len(members) <= MAX_PROCESSES:
+    if len(members) <= most:
         return sorted(members)
     recent = now.sort_by_recency(now.trace.process.astype(np.int64), np.arange(len(now.trace)))
-    return sorted([process for process in recent if process in members][:MAX_PROCESSES])
+    return sorted([process for process in recent if process in members][:most])
 
 
 def _align(lines: Sequence[Sequence[str]], width: int) -> str:

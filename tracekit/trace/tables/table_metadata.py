@@ -24,6 +24,8 @@ PANDAS_ATTRS = "PANDAS_ATTRS"
 """The key under which pandas saves a frame's `attrs` in a Parquet file, and looks for them."""
 INTEGERS = "tracekit.integers"
 """The entry of `attrs` that lists the integer columns with gaps, which pandas reads as floats."""
+DECODED = "tracekit.decoded"
+"""The entry of `attrs` that says that `value` holds the values themselves, and not their JSON."""
 MAX_DIGITS = 18
 MAX_EXACT_FLOAT = 1 << 53
 
@@ -50,6 +52,17 @@ def restore_integers(
         if is_exact.all():
             restored[name] = Column(floats.astype(np.int64), column.mask)
     return restored
+
+
+def restore_quotes(
+    declared: Mapping[str, str], columns: Mapping[str, AnyColumn]
+) -> dict[str, AnyColumn]:
+    """Returns decoded strings as JSON, so that the string ``1`` does not become a number."""
+    value = columns.get("value")
+    if DECODED not in declared or not isinstance(value, Column) or value.texts is None:
+        return {}
+    quoted = [json.dumps(text, ensure_ascii=False) for text in value.texts.to_pylist()]
+    return {"value": value.replace(texts=pa.array(quoted, pa.string()))}
 
 
 def declarations_in(schema: pa.Schema) -> dict[str, str]:

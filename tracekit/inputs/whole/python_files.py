@@ -1,0 +1,111 @@
+"""`read_trace`, `read_traces` and `write_parquet`, which take the sources that `analyze` takes."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+
+from tracekit.base.line_options import Lines
+from tracekit.errors import TracekitError
+from tracekit.inputs.find.archives import is_pipe
+from tracekit.inputs.recognize.near_traces import needs_draft, readers_of
+from tracekit.inputs.settings import Settings
+from tracekit.inputs.whole.one_file import choices_of, read_file
+from tracekit.inputs.whole.python_values import DataFrameLike, Source, traces_of, warn
+from tracekit.trace import parquet
+from tracekit.trace.files.storage import as_path
+from tracekit.trace.parquet import Progress
+from tracekit.trace.provenance.accounts import DRAFTED
+from tracekit.trace.trace import Trace, require_trace
+
+
+def read_trace(
+    path: Source, format: str | Sequence[str] | None = None, *, lines: Lines | None = None
+) -> Trace:
+    """Reads one run. The parameters are those of `read_traces`.
+
+    Raises
+    ------
+    TracekitError: as for `read_traces`, or TK206 if there are several runs.
+    """
+    traces = read_traces(path, format, lines=lines)
+    if len(traces) != 1:
+        raise TracekitError(
+            "TK206",
+            "the input holds several runs",
+            at=str(path) if isinstance(path, str | os.PathLike) else None,
+            found=f"{len(traces)} runs",
+            help="tracekit.read_traces returns all of them",
+        )
+    return traces[0]
+
+
+def read_traces(
+    path: Source,
+    format: str | Sequence[str] | None = None,
+    progress: Progress | None = None,
+    *,
+    lines: Lines | None = None,
+) -> list[Trace]:
+    """Reads every run in a source.
+
+    Parameters
+    ----------
+    path: what `analyze` reads: a file, a folder, an archive, a glob or the name of a sample; ``-``
+        for standard input; a list of the logs of one run; a table; or a list of operations.
+    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft
+        one. If you give several, the one that skips the fewest rows is used. By default, the format
+        is detected from the content.
+    lines: what the lines of a log mean, as for `analyze`.
+
+    Raises
+    ------
+    TracekitError: TK1xx for native files; TK201 if the format is unknown or ambiguous; TK202 for an
+        unknown format name; TK2xx from a format's reader; TK320 for a value that is not a source.
+    """
+    choices = choices_of(format, lines)
+    read_like_analyze = partial(traces_of, path, Settings(from_=choices))
+    if not isinstance(path, str | os.PathLike) or is_pipe(as_path(path)):
+        return read_like_analyze()
+
+    # Programs rely on a known file's own columns and order of runs, so those come first.
+    traces = None
+    with suppress(TracekitError):
+        traces = read_file(path, choices, progress)
+    if traces is None:
+        return read_like_analyze()
+    if not choices and needs_draft(traces):
+        return _prefer_fuller(traces, read_like_analyze)
+    return traces
+
+
+def _prefer_fuller(known: list[Trace], read_again: Callable[[], list[Trace]]) -> list[Trace]:
+    """Chooses how to read a table that only resembles a trace. A draft wins if it loses fewer rows."""
+    with suppress(TracekitError):
+        drafted = read_again()
+        if sum(map(len, drafted)) > sum(map(len, known)):
+            return drafted
+        if any(DRAFTED in readers_of(trace) for trace in drafted):
+            warn(
+                f"note: {known[0].path} keeps its own columns, which the checks do not read. "
+                'To guess their meaning as analyze does, pass format="infer".'
+            )
+    return known
+
+
+def write_parquet(trace: Trace | DataFrameLike, path: str | os.PathLike[str]) -> None:
+    """Writes a native trace atomically. The same trace always gives the same bytes.
+
+    A pandas or Arrow table is first read as by `read_trace`.
+
+    Raises
+    ------
+    TracekitError: TK109 if the file cannot be written; TK320 for what is neither a trace nor a
+        table.
+    """
+    if hasattr(trace, "__arrow_c_stream__"):
+        trace = read_trace(trace)
+    require_trace(trace, "write_parquet")
+    parquet.write_parquet(trace, path)
