@@ -50,7 +50,10 @@ def page() -> str:
                 parts += _describe(name, value)
     parts += [
         "## HappensBefore",
-        "`Execution.happens_before` is an object with these members. Events are row numbers.",
+        (
+            "`Execution.happens_before` is an object with these members. They take events by name or "
+            "by row number, and return row numbers."
+        ),
     ]
     return "\n\n".join([*parts, *_members(HappensBefore, ORDER_MEMBERS)])
 

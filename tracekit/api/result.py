@@ -44,7 +44,8 @@ class Result(RunResult):
     def events(self, which: Any = None) -> pd.DataFrame:
         """The events as a frame that is indexed by their names, such as ``n1:41``.
 
-        Unlike in `Trace.to_pandas`, ``value`` holds numbers, strings and lists instead of JSON.
+        Unlike in `Trace.to_pandas`, ``value`` holds numbers, strings and lists instead of JSON. It
+        is None for a recorded null, and missing if the event has no value.
 
         which: the names or rows of some events, such as ``order.past("n1:41")``. Default: all.
         """
@@ -59,11 +60,10 @@ class Result(RunResult):
 
         violation: a violation, or its position in `violations`. Default: the first.
         """
-        from tracekit.analysis.causes import with_server_events
         from tracekit.report.figures import frames, subjects
 
-        execution = with_server_events(self.require_execution(), self.checks)
-        return frames.witness_frame(execution.trace, subjects.find_violation(self, violation))
+        chosen = subjects.find_violation(self, violation)
+        return frames.witness_frame(subjects.drawn_run(self).trace, chosen)
 
     def state(self, at: int | str | Cut) -> pd.DataFrame:
         """Every process's state after an event, as ``tracekit show --at`` prints it, or at a cut.
@@ -129,7 +129,8 @@ class Result(RunResult):
         from tracekit.report.figures.subjects import whole_run
         from tracekit.report.html.charts import charts_by_name
 
-        return charts_by_name(whole_run(self))
+        charts = charts_by_name(whole_run(self))
+        return {name: chart.update_yaxes(automargin=True) for name, chart in charts.items()}
 
     def write_html(self, path: str | os.PathLike[str], *, lines: str = "used") -> None:
         """Writes the interactive report, one file that needs no network.

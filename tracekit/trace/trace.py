@@ -19,7 +19,7 @@ from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.locations import parse_event
 from tracekit.base.statements import Statement, facts_of
-from tracekit.base.words import count
+from tracekit.base.words import count, shorten
 from tracekit.errors import TracekitError, nearest
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.provenance.accounts import Account, accounts_to_store, original_accounts
@@ -569,9 +569,8 @@ class Trace:
         names = pa.array([one if isinstance(one, str) else None for one in flat], pa.string())
         rows = self._event_names.find(names)
         for at in np.flatnonzero(rows < 0):
-            event: Any = flat[at]
-            if not isinstance(event, str | int | np.integer):
-                raise self._no_such_event(repr(event))
+            if not isinstance(flat[at], str | int | np.integer):
+                raise self._no_such_event(shorten(repr(flat[at])))
             rows[at] = self.row(flat[at])
         return rows.reshape(given.shape)
 
@@ -583,7 +582,7 @@ class Trace:
 
     def _no_such_event(self, event: str) -> TracekitError:
         """Returns error TK310, with the events of the process whose name is closest."""
-        want = "process:seq"
+        want = f"process:seq, such as {self.event(0)}" if len(self) else "process:seq"
         for name in nearest(parse_event(event).process or event, self.processes, 1):
             numbers = self.run_seq[self.process == self.process_code(name)]
             if len(numbers):
@@ -690,7 +689,8 @@ class Trace:
             frame[ROW_NUMBER] = np.arange(len(self))
         table = pd.DataFrame(frame)
         if named:
-            table.index = pd.Index(self._event_names.to_arrow().to_pandas())
+            title = "event_" if "event" in frame else "event"
+            table.index = pd.Index(self._event_names.to_arrow().to_pandas(), name=title)
         table.attrs = metadata_of(self)
         return table
 

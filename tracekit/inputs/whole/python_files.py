@@ -90,7 +90,7 @@ def _prefer_fuller(known: list[Trace], read_again: Callable[[], list[Trace]]) ->
         if any(DRAFTED in readers_of(trace) for trace in drafted):
             warn(
                 f"note: {known[0].path} keeps its own columns, which the checks do not read. "
-                'To guess their meaning as analyze does, pass format="infer".'
+                "To guess their meaning as analyze does, pass the path in a list."
             )
     return known
 

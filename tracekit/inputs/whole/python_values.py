@@ -177,9 +177,14 @@ def _read_table(columns: dict[str, Values], metadata: Any, choices: Sequence[Cho
         )
     )
     if set(choices) <= {NATIVE} and events.keys() >= {"process", "kind"}:
-        trace = from_table(
-            pa.table({name: _as_field(name, v) for name, v in events.items()}, metadata=metadata)
-        )
+        try:
+            fields = {name: _as_field(name, values) for name, values in events.items()}
+            trace = from_table(pa.table(fields, metadata=metadata))
+        except TracekitError as error:
+            if not (metadata or choices) and needs_draft(error):
+                with suppress(TracekitError):  # The same table in a file would be drafted.
+                    return _read_own_columns(columns, choices)
+            raise
         if metadata or not needs_draft([trace]):
             return trace
         with suppress(TracekitError):

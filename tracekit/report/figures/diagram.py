@@ -31,6 +31,7 @@ ORANGE = "#c76a12"
 LINE_HEIGHT = 17
 """Pixels for each line of the title and the caption."""
 LINE_LENGTH = 90
+HOVER_LENGTH = 50
 MAX_CAPTIONS = 16
 MAX_COMPONENTS = 12
 """The most components of a vector clock that hovering shows."""
@@ -63,8 +64,9 @@ class Diagram:
         self.x = dict(zip(rows, self._place_events(), strict=True))
         self.y = {row: self.lanes[trace.processes[trace.process[row]]] for row in rows}
 
+        self.story = scene.violation.story if scene.violation else ()
         self.steps: dict[int, tuple[int, Step]] = {}
-        for number, step in enumerate(scene.violation.story if scene.violation else (), 1):
+        for number, step in enumerate(self.story, 1):
             row = trace.find(step.event)
             if row is not None and row in self.x:
                 self.steps[number] = row, step
@@ -192,7 +194,7 @@ class Diagram:
             "mode": "markers",
             "marker": marker,
             "customdata": [self.trace.event(row) for row in rows],
-            "hovertext": [_paragraphs(*self._describe(row)) for row in rows],
+            "hovertext": [_paragraphs(*self._describe(row), length=HOVER_LENGTH) for row in rows],
             "hoverinfo": "text",
         }
 
@@ -208,8 +210,8 @@ class Diagram:
             yield f"vector clock: {self._describe_vector(fields['vclock'])}"
         if "hlc.physical_ns" in fields:
             yield f"hybrid clock: {fields['hlc.physical_ns']} ns, {fields.get('hlc.logical', '?')}"
-        is_linked = len(self.order.receives) > 0
-        if is_linked and "lamport" not in fields and (lamport := self.order.lamport(row)):
+        knows_past = len(self.order.receives) > 0 and self.scene.total == len(self.trace)
+        if knows_past and "lamport" not in fields and (lamport := self.order.lamport(row)):
             yield f"Lamport clock (computed): {lamport}"
         if source := self.trace.source(row):
             yield source
@@ -223,9 +225,10 @@ class Diagram:
 
     def _write_caption(self) -> str:
         lines = []
-        for number, (_, step) in self.steps.items():
+        for number, step in enumerate(self.story, 1):
+            absence = "" if number in self.steps else "  [not drawn]"
             tie = f"  ({step.tie})" if step.tie else ""
-            line = _paragraphs(f"{number}.  {step.event}  {step.text}{tie}")
+            line = _paragraphs(f"{number}.  {step.event}  {step.text}{tie}{absence}")
             color = RED if self._is_blamed(step) else DARK
             lines.append(f'<span style="color:{color}">{line}</span>')
         if len(lines) > MAX_CAPTIONS:
@@ -235,7 +238,7 @@ class Diagram:
     def _lay_out(self) -> dict[str, Any]:
         violation = self.scene.violation
         title = _paragraphs(sentences(violation.summary)[0]) if violation and self.steps else ""
-        caption = self._write_caption()
+        caption = self._write_caption() if self.steps else ""
         top = 60 + _height(title)
         bottom = 64 + _height(caption)
         lane_height = 56 if len(self.lanes) <= 6 else 34
@@ -285,9 +288,9 @@ def _as_arrows(lines: Layer, color: str, dash: str = "solid", *, is_bold: bool =
     return lines | {"mode": "lines+markers", "line": line, "marker": head}
 
 
-def _paragraphs(*texts: str) -> str:
+def _paragraphs(*texts: str, length: int = LINE_LENGTH) -> str:
     """Wraps and escapes texts, each of which starts a line."""
-    lines = [line for text in texts for line in wrapped(shorten(text, 400), LINE_LENGTH)]
+    lines = [line for text in texts for line in wrapped(shorten(text, 400), length)]
     return "<br>".join(label(line, 2 * LINE_LENGTH) for line in lines)
 
 

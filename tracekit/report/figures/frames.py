@@ -13,7 +13,7 @@ from tracekit.execution import Execution
 from tracekit.inputs.read.descriptions.linking.names import in_natural_order
 from tracekit.inputs.whole.python_values import warn
 from tracekit.order.cuts import Cut
-from tracekit.report.figures.subjects import find_culprit
+from tracekit.report.figures.subjects import find_culprit, find_row, find_rows, require_own_cut
 from tracekit.report.html.axis import Numbering
 from tracekit.report.state.caveats import describe_caveats
 from tracekit.report.state.model import ALL_KEYS, Series, StateTable
@@ -32,7 +32,7 @@ def events_frame(trace: Trace, events: Any = None) -> pd.DataFrame:
     if events is None:
         frame = trace.to_pandas(named=True)
     else:
-        rows = np.arange(len(trace))[np.atleast_1d(trace.rows(events))]
+        rows = find_rows(trace, events)
         frame = trace.select(rows).to_pandas(named=True)
         # If it is analyzed again, a selection must not pass for the whole run.
         frame.attrs[ROW_COUNT] = str(len(trace))
@@ -92,12 +92,13 @@ class _TypedState(GlobalState):
 def state_frame(execution: Execution, at: int | str | Cut) -> pd.DataFrame:
     """See `Result.state`."""
     if isinstance(at, Cut):
+        require_own_cut(execution, at)
         row = None
         position = execution.derive(Numbering).position
         includes = execution.program_order.index < at.counts[execution.trace.process]
     else:
-        execution = execution.derive(_with_servers)
-        row = execution.trace.row(at)
+        execution = with_server_events(execution, ())
+        row = find_row(execution.trace, at)
         position = execution.derive(Numbering).position
         includes = position <= position[row]
     state = _TypedState(execution, position, includes)
@@ -118,10 +119,6 @@ def state_frame(execution: Execution, at: int | str | Cut) -> pd.DataFrame:
     frame = frame[frame.columns.unique(level=0)].convert_dtypes()
     frame.attrs["caveats"] = "" if row is None else describe_caveats(execution)
     return frame
-
-
-def _with_servers(execution: Execution) -> Execution:
-    return with_server_events(execution, ())
 
 
 def _choose_keys(table: StateTable, state: GlobalState, row: int | None) -> list[int]:

@@ -8,7 +8,6 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.analysis.causes import with_server_events
 from tracekit.analysis.result import RunResult
 from tracekit.base.arrays import Bool, Rows, concat, isin, unique
 from tracekit.base.immutable import immutable
@@ -18,8 +17,12 @@ from tracekit.execution import Execution
 from tracekit.order.cuts import Cut
 from tracekit.order.global_states.selection import events_where
 from tracekit.report.figures.subjects import (
+    drawn_run,
+    find_row,
+    find_rows,
     find_snapshot,
     find_violation,
+    require_own_cut,
     usual_snapshot,
     whole_run,
 )
@@ -71,16 +74,18 @@ def choose_scene(
         raise TracekitError("TK320", "around= and where= cannot be combined")
     is_about_cut = cut is not None and which is None
     violation = None if is_about_cut else find_violation(result, which)
-    is_about_violation = violation is not None and around is None and where is None
-    checked = result.require_execution() if is_about_violation else whole_run(result)
-    execution = with_server_events(checked, result.checks)
+    if violation is None or around is not None or where is not None:
+        whole_run(result)  # A stretch of one part would lack events without showing it.
+    execution = drawn_run(result)
     cut_name, counts = _choose_cut(result, violation, cut)
 
-    center = None if around is None else execution.trace.row(around)
+    center = None if around is None else find_row(execution.trace, around)
     if center is not None:
         rows = _with_other_ends(execution, _stretch(execution, np.array([center]), AROUND))
+    elif isinstance(where, str):
+        rows, _ = events_where(execution.trace, where)
     elif where is not None:
-        rows = _select(execution, where)
+        rows = find_rows(execution.trace, where)
     elif violation or is_about_cut:
         rows = _with_context(execution, violation, counts)
     else:
@@ -104,6 +109,7 @@ def _choose_cut(
 ) -> tuple[str, Mapping[str, int]]:
     """Returns the name of the cut, and its counts by process."""
     if isinstance(cut, Cut):
+        require_own_cut(whole_run(result), cut)
         counts = dict(zip(cut.order.trace.processes, cut.counts.tolist(), strict=True))
         counts.pop(NEMESIS, None)
         return "cut", counts
@@ -115,24 +121,19 @@ def _choose_cut(
     return f"snapshot {snapshot.name}", snapshot.counts
 
 
-def _select(execution: Execution, where: Any) -> Rows:
-    trace = execution.trace
-    if isinstance(where, str):
-        return events_where(trace, where)[0]
-    if hasattr(where, "columns"):
-        where = where.index
-    elif hasattr(where, "iloc") and where.dtype.kind == "b":
-        where = where[where].index
-    rows = np.atleast_1d(trace.rows(where))
-    return np.flatnonzero(rows) if rows.dtype.kind == "b" else rows
-
-
 def _witness_rows(execution: Execution, violation: Violation | None) -> Rows:
     """Returns the steps, and both ends of the messages that link them."""
     steps = violation.story if violation else ()
     names = [name for step in steps for name in (step.event, *(step.message or ()))]
     numbering = execution.derive(Numbering)
-    return numbering.rows[numbering.positions(names)]
+    positions = numbering.positions(names)
+    if names and not len(positions):
+        raise TracekitError(
+            "TK242",
+            "the steps of that violation are not among this result's events",
+            help="print the violation, or see it in tracekit.show(result)",
+        )
+    return numbering.rows[positions]
 
 
 def _cut_rows(execution: Execution, counts: Mapping[str, int]) -> Rows:
@@ -162,7 +163,8 @@ def _with_context(
     execution: Execution, violation: Violation | None, counts: Mapping[str, int]
 ) -> Rows:
     """Returns a witness and a cut, with the events among them unless those would drown them."""
-    rows = concat(_witness_rows(execution, violation), _cut_rows(execution, counts))
+    witness = _with_other_ends(execution, _witness_rows(execution, violation))
+    rows = concat(witness, _cut_rows(execution, counts))
     if not len(rows) or len(execution.trace) <= 2 * AROUND:
         return np.arange(len(execution.trace))
     stretch = _stretch(execution, rows, MARGIN)

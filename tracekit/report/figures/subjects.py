@@ -1,10 +1,15 @@
-"""Finds the violation or the snapshot that a caller means."""
+"""Finds the events, the violation or the cut that a caller means."""
 
 from __future__ import annotations
 
+from dataclasses import replace
+from typing import Any
+
 import numpy as np
 
+from tracekit.analysis.causes import with_server_events
 from tracekit.analysis.result import RunResult
+from tracekit.base.arrays import Rows
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count, listed, shorten
 from tracekit.checks.snapshot.catalog import JUDGES, Catalog
@@ -15,25 +20,65 @@ from tracekit.execution import Execution
 from tracekit.order.cuts import Cut
 from tracekit.results import PARTS_OF_SUM, Verdict, Violation
 from tracekit.trace.run import PROGRESS
+from tracekit.trace.trace import Trace
 
 
 def whole_run(result: RunResult) -> Execution:
     """Returns the run. Raises TracekitError TK320 if the result holds only a part of it."""
     execution = result.require_execution()
-    if execution.trace.outline is not None:
+    if result.cuts:
         raise TracekitError(
             "TK320",
             "the run was checked in parts, and this result holds only one of them",
-            help="raise max_memory=, or use witness() and plot(), which need only that part",
+            help="raise max_memory=, or use witness() and plot() for the first violation",
         )
     return execution
+
+
+def drawn_run(result: RunResult) -> Execution:
+    """Returns the run with the servers' events that the violations' stories name."""
+    return with_server_events(result.require_execution(), result.checks)
+
+
+def find_rows(trace: Trace, events: Any) -> Rows:
+    """Returns the rows of some names or rows, or of a part or a mask of the frame of events."""
+    if hasattr(events, "columns"):
+        events = events.index
+    elif hasattr(events, "iloc") and events.dtype.kind == "b":
+        events = events[events].index
+    try:
+        rows: Rows = np.arange(len(trace))[np.atleast_1d(trace.rows(events))]
+    except IndexError:
+        want = f"names such as n1:40, or rows below {len(trace):,}"
+        found = shorten(repr(events))
+        raise TracekitError("TK310", "the trace has no such row", found=found, want=want) from None
+    return rows
+
+
+def find_row(trace: Trace, event: int | str) -> int:
+    """Returns the row of exactly one event."""
+    rows = find_rows(trace, event)
+    if len(rows) != 1:
+        raise TracekitError("TK320", "give exactly one event", found=count(len(rows), "event"))
+    return int(rows[0])
+
+
+def require_own_cut(execution: Execution, cut: Cut) -> None:
+    """Raises TracekitError TK320 if a cut counts the events of another run."""
+    has_same_sizes = np.array_equal(cut.order.program.starts, execution.program_order.starts)
+    if cut.order.trace.processes != execution.trace.processes or not has_same_sizes:
+        help = "build it from result.execution.happens_before"
+        raise TracekitError("TK320", "this cut belongs to another run", help=help)
 
 
 def find_violation(result: RunResult, which: Violation | int | None) -> Violation | None:
     """Returns a violation, given itself or its position. The default is the first, if any."""
     violations = result.violations
     if isinstance(which, Violation):
-        return which
+        for check in result.checks:
+            if any(one.events == which.events for one in (*check.violations, *check.suspected)):
+                return replace(which, check=which.check or check.check)
+        raise TracekitError("TK320", "this violation belongs to another result")
     if which is None:
         return violations[0] if violations else None
     if which not in range(-len(violations), len(violations)):
