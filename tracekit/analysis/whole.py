@@ -180,7 +180,7 @@ def _finish_check(result: CheckResult) -> CheckResult:
     """Returns a check's result as callers see it."""
     # A check may clear `applicable` only to say how to judge a part in which it examined nothing.
     is_decided = result.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
-    has_evidence = is_decided or bool(result.suspected) or any(result.examined.values())
+    has_evidence = is_decided or any(result.examined.values())
     applicable = result.applicable or has_evidence
     return amend(result, rests_on=frozen(result.rests_on), applicable=applicable)
 
