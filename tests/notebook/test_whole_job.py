@@ -2,6 +2,7 @@
 
 import asyncio
 import io
+import random
 import sys
 from pathlib import Path
 
@@ -194,6 +195,25 @@ def test_a_frames_unnamed_vectors_are_read_like_a_files(last, verdict, tmp_path)
     frame.to_parquet(tmp_path / "run.parquet")
     assert tracekit.analyze(frame).verdict == verdict
     assert verdicts(frame) == verdicts(tmp_path / "run.parquet")
+
+
+@pytest.mark.parametrize("merges", [True, False])
+@pytest.mark.parametrize("seed", range(5))
+def test_numbered_peers_survive_pandas_csv(seed, merges, tmp_path):
+    chance = random.Random(seed)
+    clock = dict.fromkeys(range(3), 0)
+    rows = []
+    for _ in range(20):
+        sender, receiver = chance.sample(range(3), 2)
+        clock[sender] += 2
+        clock[receiver] = max(clock[receiver], clock[sender] if merges else 0) + 1
+        rows.append((sender, "internal", clock[sender] - 1, None, None))
+        rows.append((sender, "send", clock[sender], sender, receiver))
+        rows.append((receiver, "receive", clock[receiver], sender, receiver))
+    frame = pd.DataFrame(rows, columns=["pid", "event", "clock", "src", "dst"])
+    frame.to_csv(tmp_path / "run.csv", index=False)
+    assert tracekit.analyze(frame).verdict == ("holds" if merges else "violated")
+    assert verdicts(tmp_path / "run.csv") == verdicts(frame)
 
 
 def test_a_frame_is_taken_or_the_error_says_what_to_do(tmp_path):

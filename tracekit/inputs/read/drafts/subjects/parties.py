@@ -213,5 +213,7 @@ def _kind(word: str) -> str | None:
 
 def _core(name: str) -> str:
     """Returns what tells a process from the others: 2 in ``node-02``, and a in ``Process A``."""
+    if re.fullmatch(r"\d+\.0", name):  # pandas writes integers this way in a column with gaps.
+        name = name.removesuffix(".0")
     numbers = re.findall(r"\d+", name)
     return numbers[0].lstrip("0") if len(numbers) == 1 else re.split(r"[\s_-]", name.lower())[-1]
