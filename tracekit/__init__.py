@@ -15,6 +15,7 @@ import importlib
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from tracekit.analysis.converting.python_files import read_trace, read_traces, write_parquet
     from tracekit.api import analyze
     from tracekit.api.result import CheckFailed, Result
     from tracekit.api.show import show
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
     from tracekit.errors import TracekitError
     from tracekit.execution import Execution, Options
     from tracekit.history.intervals import Operation
-    from tracekit.inputs.whole.python_files import read_trace, read_traces, write_parquet
     from tracekit.order import cuts, predicates
     from tracekit.results import CheckResult, Verdict, Violation
     from tracekit.testing import assert_holds, assert_linearizable
@@ -41,8 +41,8 @@ _HOMES = {
     "TracekitError": "tracekit.errors",
     "Execution": "tracekit.execution",
     "Options": "tracekit.execution",
-    "read_trace": "tracekit.inputs.whole.python_files",
-    "read_traces": "tracekit.inputs.whole.python_files",
+    "read_trace": "tracekit.analysis.converting.python_files",
+    "read_traces": "tracekit.analysis.converting.python_files",
     "shrink": "tracekit.api.shrink",
     "simulate": "tracekit.api.simulate",
     "sql": "tracekit.api.sql",
@@ -51,7 +51,7 @@ _HOMES = {
     "Result": "tracekit.api.result",
     "Verdict": "tracekit.results",
     "Violation": "tracekit.results",
-    "write_parquet": "tracekit.inputs.whole.python_files",
+    "write_parquet": "tracekit.analysis.converting.python_files",
     "Recorder": "tracekit.trace.recorder",
     "Run": "tracekit.trace.run",
     "Trace": "tracekit.trace.trace",

@@ -173,9 +173,9 @@ class Violation:
     def __repr__(self) -> str:
         return defuse(clean(f"<Violation {self.anomaly}: {self.summary}>"))
 
-    def _repr_pretty_(self, printer: Any, cycle: bool) -> None:
-        """Makes a notebook show the whole story."""
-        printer.text(str(self))
+    def _repr_mimebundle_(self, include: object = None, exclude: object = None) -> dict[str, str]:
+        """Makes a notebook show the whole story of one violation, but not of each in a list."""
+        return {"text/plain": str(self)}
 
 
 def finding(violation: Violation, width: int = 100, style: Style = plain) -> list[str]:

@@ -234,3 +234,16 @@ def test_a_printed_violation_reads_as_in_the_terminal():
     assert "<- rule broken here" in str(violation)
     assert " ".join(str(violation).split()) in " ".join(str(result).split())
     assert repr(violation) == f"<Violation {violation.anomaly}: {violation.summary}>"
+    assert violation._repr_mimebundle_() == {"text/plain": str(violation)}
+
+
+@pytest.mark.parametrize(
+    "case",
+    ["three-members-taken-for-one", "draft-takes-all-forks-for-one", "one-step-in-two-lines"],
+)
+def test_a_copy_of_a_misread_log_is_not_accused(case, tmp_path):
+    logs = sorted((ROOT / "tests/cases" / case).iterdir())
+    result = tracekit.analyze(logs)
+    tracekit.write_parquet(result.execution.trace, tmp_path / "run.parquet")
+    copies = (result.events(), tracekit.read_trace(logs).to_pandas(), tmp_path / "run.parquet")
+    assert [tracekit.analyze(copy).verdict for copy in copies] == ["unknown"] * 3

@@ -14,5 +14,5 @@ causes/          what the servers did that led to a violation
 progress/        where a run got stuck, which `stall.py` holds
 summary/         what the logs say, without any check
 result.py        what an analysis returns
-converting/      what ``tracekit convert`` must know about a draft's verdicts
+converting/      saves runs without hiding a doubt, for ``convert`` and `write_parquet`
 """

@@ -51,7 +51,8 @@ class Result(RunResult):
         """
         from tracekit.report.figures import frames, subjects
 
-        return frames.events_frame(subjects.whole_run(self).trace, which)
+        trace = subjects.whole_run(self).derive(frames.trace_to_copy)
+        return frames.events_frame(trace, which)
 
     def witness(self, violation: Violation | int | None = None) -> pd.DataFrame:
         """A violation's story as a frame, indexed like `events`. It is empty if there is none.
@@ -130,7 +131,10 @@ class Result(RunResult):
         from tracekit.report.html.charts import charts_by_name
 
         charts = charts_by_name(whole_run(self))
-        return {name: chart.update_yaxes(automargin=True) for name, chart in charts.items()}
+        for chart in charts.values():
+            # The report's page sets its own margins, and Plotly's leave little room.
+            chart.update_layout(margin={"t": 50, "b": 40}, yaxis_automargin=True)
+        return charts
 
     def write_html(self, path: str | os.PathLike[str], *, lines: str = "used") -> None:
         """Writes the interactive report, one file that needs no network.

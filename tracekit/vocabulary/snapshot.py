@@ -123,7 +123,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 def _sent(fields: Mapping[str, Any], what: str) -> str:
     verb, way = ("sends", "to") if fields.get("kind") == "send" else ("receives", "from")
-    return f"{verb} {what} {way} {fields.get('peer', '?')}"
+    return f"{verb} {what} {way} {fields['peer']}" if "peer" in fields else f"{verb} {what}"
 
 
 def _amount(fields: Mapping[str, Any]) -> str | None:

@@ -34,5 +34,6 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
         about_subjects(question, checks if has_plain else ())
         for question, checks in suspects.items()
     ]
-    run = replace(trace.run, unsure=(*trace.run.unsure, *questions))
+    new = [question for question in questions if question not in trace.run.unsure]
+    run = replace(trace.run, unsure=(*trace.run.unsure, *new))
     return replace(trace, run=run), questions

@@ -8,6 +8,7 @@ import numpy as np
 import pandas as pd
 
 from tracekit.analysis.causes import with_server_events
+from tracekit.analysis.converting.python_files import keep_doubts
 from tracekit.base import exact_json
 from tracekit.execution import Execution
 from tracekit.inputs.read.descriptions.linking.names import in_natural_order
@@ -25,6 +26,11 @@ from tracekit.trace.trace import ROW_COUNT, ROW_NUMBER, Trace, rests_on_row_orde
 
 MAX_SHOWN = 100
 """The most processes, and the most keys, in one table of the state."""
+
+
+def trace_to_copy(execution: Execution) -> Trace:
+    """Returns the run with its doubts declared, because a frame of it may be analyzed again."""
+    return keep_doubts(execution.trace)
 
 
 def events_frame(trace: Trace, events: Any = None) -> pd.DataFrame:

@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from functools import partial
+from typing import TYPE_CHECKING
 
 from tracekit.base.line_options import Lines
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.archives import is_pipe
+from tracekit.inputs.recognize.choice import Choice
 from tracekit.inputs.recognize.near_traces import needs_draft, readers_of
-from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.one_file import choices_of, read_file
-from tracekit.inputs.whole.python_values import DataFrameLike, Source, traces_of, warn
 from tracekit.trace import parquet
 from tracekit.trace.files.storage import as_path
 from tracekit.trace.parquet import Progress
 from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.trace import Trace, require_trace
+
+if TYPE_CHECKING:
+    from tracekit.inputs.whole.python_values import DataFrameLike, Source
 
 
 def read_trace(
@@ -66,25 +68,40 @@ def read_traces(
         unknown format name; TK2xx from a format's reader; TK320 for a value that is not a source.
     """
     choices = choices_of(format, lines)
-    read_like_analyze = partial(traces_of, path, Settings(from_=choices))
     if not isinstance(path, str | os.PathLike) or is_pipe(as_path(path)):
-        return read_like_analyze()
+        return _read_like_analyze(path, choices)
 
     # Programs rely on a known file's own columns and order of runs, so those come first.
     traces = None
     with suppress(TracekitError):
         traces = read_file(path, choices, progress)
     if traces is None:
-        return read_like_analyze()
+        return _read_like_analyze(path, choices)
     if not choices and needs_draft(traces):
-        return _prefer_fuller(traces, read_like_analyze)
+        return _prefer_fuller(traces, path)
     return traces
 
 
-def _prefer_fuller(known: list[Trace], read_again: Callable[[], list[Trace]]) -> list[Trace]:
+def _read_like_analyze(source: Source, choices: tuple[Choice, ...] = ()) -> list[Trace]:
+    from tracekit.analysis.converting.converted_drafts import with_suspicions
+    from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_prose
+    from tracekit.inputs.settings import Settings
+    from tracekit.inputs.whole.python_values import traces_of
+
+    traces = []
+    for trace in traces_of(source, Settings(from_=choices)):
+        # `Trace.to_pandas` leaves the log's text behind, and cannot look for misreadings itself.
+        is_prose = any(map(guesses_from_prose, drafts_of(trace)))
+        traces.append(with_suspicions(trace)[0] if is_prose else trace)
+    return traces
+
+
+def _prefer_fuller(known: list[Trace], path: Source) -> list[Trace]:
     """Chooses how to read a table that only resembles a trace. A draft wins if it loses fewer rows."""
+    from tracekit.inputs.whole.python_values import warn
+
     with suppress(TracekitError):
-        drafted = read_again()
+        drafted = _read_like_analyze(path)
         if sum(map(len, drafted)) > sum(map(len, known)):
             return drafted
         if any(DRAFTED in readers_of(trace) for trace in drafted):
@@ -108,4 +125,17 @@ def write_parquet(trace: Trace | DataFrameLike, path: str | os.PathLike[str]) ->
     if hasattr(trace, "__arrow_c_stream__"):
         trace = read_trace(trace)
     require_trace(trace, "write_parquet")
-    parquet.write_parquet(trace, path)
+    parquet.write_parquet(keep_doubts(trace), path)
+
+
+def keep_doubts(trace: Trace) -> Trace:
+    """Declares the doubts that only a run's own files show, so that a copy of it has them too."""
+    if trace.notes:
+        from tracekit.analysis.converting.skipped_logs import with_skipped_logs
+
+        trace = with_skipped_logs(trace)
+    if DRAFTED in readers_of(trace):
+        from tracekit.analysis.converting.converted_drafts import with_suspicions
+
+        trace, _ = with_suspicions(trace)
+    return trace
