@@ -174,11 +174,15 @@ def test_a_folder_may_hold_several_runs():
 
 def test_a_valid_trace_keeps_its_columns_but_no_table_loses_rows(tmp_path, caplog):
     path = tmp_path / "run.parquet"
-    frame = pd.DataFrame({"process": ["a", "b"], "msg_id": [1, 1], "lamport_ts": [3, 1]})
+    frame = pd.DataFrame({"process": ["a", "b"], "seq": 1, "msg_id": 1, "lamport_ts": [3, 1]})
     frame.assign(kind=["send", "receive"]).to_parquet(path)
-    assert "lamport_ts" in tracekit.read_trace(path)
+    assert tracekit.read_trace(path).fields("a:1")["lamport_ts"] == 3
+    assert tracekit.analyze(tracekit.read_trace(path)).verdict == "violated"
+    assert not caplog.text
+
+    frame.assign(kind="internal", event=["send", "receive"]).to_parquet(path)
+    assert set(tracekit.read_trace(path).to_pandas().kind) == {"internal"}
     assert "pass the path in a list" in caplog.text
-    assert tracekit.analyze(tracekit.read_trace([path])).verdict == "violated"
 
     frame.assign(kind=["send", "recv"]).to_parquet(path)
     assert tracekit.analyze(tracekit.read_trace(path)).verdict == "violated"
@@ -224,6 +228,8 @@ def test_a_frame_is_taken_or_the_error_says_what_to_do(tmp_path):
     assert verdicts(path) == verdicts(frame)
     with pytest.raises(TracekitError, match=r"tracekit\.read_trace"):
         tracekit.Execution(frame)
+    with pytest.raises(TracekitError, match="not a recorded run"):
+        tracekit.write_parquet(frame.iloc[0], path)
     with pytest.raises(TracekitError, match="first argument of write_parquet"):
         tracekit.write_parquet(path, frame)
 
@@ -247,3 +253,20 @@ def test_a_copy_of_a_misread_log_is_not_accused(case, tmp_path):
     tracekit.write_parquet(result.execution.trace, tmp_path / "run.parquet")
     copies = (result.events(), tracekit.read_trace(logs).to_pandas(), tmp_path / "run.parquet")
     assert [tracekit.analyze(copy).verdict for copy in copies] == ["unknown"] * 3
+
+
+def test_a_frame_keeps_the_doubt_about_an_unused_template():
+    verbs = {"votes yes": "prepared", "votes no": "refused", "commits": "committed"}
+    verbs["rolls back"] = "aborted"
+    lines = [f"{{process}} {words} #{{txn}} => {verb}" for words, verb in verbs.items()]
+    result = tracekit.analyze(ROOT / "tests/cases/bug-removes-a-wording/run.log", lines=lines)
+    assert result.verdict == tracekit.analyze(result.events()).verdict == "unknown"
+
+
+def test_a_trace_still_has_its_logs_other_lines():
+    server = tracekit.read_trace(ROOT / "tests/cases/control-errors-of-a-shutdown/s1.log")
+    assert tracekit.analyze(server, checks="progress").verdict == "holds"
+
+    lines = "queued order_id={order_id} => event name=queued"
+    trace = tracekit.read_trace(ORDERS, lines=lines)
+    assert tracekit.analyze(trace, per="order_id", rules="never refunded").verdict == "violated"

@@ -49,10 +49,9 @@ class Result(RunResult):
 
         which: the names or rows of some events, such as ``order.past("n1:41")``. Default: all.
         """
-        from tracekit.report.figures import frames, subjects
+        from tracekit.report.figures import frames
 
-        trace = subjects.whole_run(self).derive(frames.trace_to_copy)
-        return frames.events_frame(trace, which)
+        return frames.events_frame(frames.trace_to_copy(self), which)
 
     def witness(self, violation: Violation | int | None = None) -> pd.DataFrame:
         """A violation's story as a frame, indexed like `events`. It is empty if there is none.

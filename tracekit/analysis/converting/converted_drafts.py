@@ -6,12 +6,15 @@ does not have. So it is decided before, and stored as an open question.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from tracekit.analysis.verdicts.doubts import ONE_CHECK
 from tracekit.analysis.verdicts.draft_suspicions import drafts_of
 from tracekit.analysis.verdicts.weighing import MAY_BE_MISREAD
 from tracekit.analysis.whole import analyze
+from tracekit.base.statements import Why, code_of
+from tracekit.results import CheckResult
 from tracekit.trace.run import about_subjects
 from tracekit.trace.trace import Trace
 
@@ -37,3 +40,17 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     new = [question for question in questions if question not in trace.run.unsure]
     run = replace(trace.run, unsure=(*trace.run.unsure, *new))
     return replace(trace, run=run), questions
+
+
+def with_questions_of(checks: Iterable[CheckResult], trace: Trace) -> Trace:
+    """Declares the questions that kept checks from a verdict, such as an unused template."""
+    run = trace.run
+    declared = "\n".join((*run.unsure, *run.unread))
+    questions = [
+        about_subjects(reason, [ONE_CHECK + check.check])
+        for check in checks
+        for reason in check.reasons
+        if code_of(reason) is Why.OPEN_QUESTION and reason not in declared
+    ]
+    run = replace(run, unsure=(*run.unsure, *questions), unread=(*run.unread, *questions))
+    return replace(trace, run=run)

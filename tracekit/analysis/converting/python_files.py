@@ -5,7 +5,11 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING
+
+import numpy as np
 
 from tracekit.base.line_options import Lines
 from tracekit.errors import TracekitError
@@ -16,7 +20,8 @@ from tracekit.inputs.whole.one_file import choices_of, read_file
 from tracekit.trace import parquet
 from tracekit.trace.files.storage import as_path
 from tracekit.trace.parquet import Progress
-from tracekit.trace.provenance.accounts import DRAFTED
+from tracekit.trace.provenance.accounts import DRAFTED, has_other_lines
+from tracekit.trace.provenance.fingerprints import take_fingerprint
 from tracekit.trace.trace import Trace, require_trace
 
 if TYPE_CHECKING:
@@ -77,9 +82,17 @@ def read_traces(
         traces = read_file(path, choices, progress)
     if traces is None:
         return _read_like_analyze(path, choices)
+    if lines or any(has_other_lines(trace.accounts) for trace in traces):
+        traces = [_with_file(trace, as_path(path)) for trace in traces]
     if not choices and needs_draft(traces):
         return _prefer_fuller(traces, path)
     return traces
+
+
+def _with_file(trace: Trace, path: Path) -> Trace:
+    """Lets rules and ``progress`` read the lines that gave no event."""
+    fingerprint = take_fingerprint(path)
+    return replace(trace, files=(path,), fingerprints=(fingerprint,)) if fingerprint else trace
 
 
 def _read_like_analyze(source: Source, choices: tuple[Choice, ...] = ()) -> list[Trace]:
@@ -97,19 +110,42 @@ def _read_like_analyze(source: Source, choices: tuple[Choice, ...] = ()) -> list
 
 
 def _prefer_fuller(known: list[Trace], path: Source) -> list[Trace]:
-    """Chooses how to read a table that only resembles a trace. A draft wins if it loses fewer rows."""
+    """Chooses how to read a table that only resembles a trace.
+
+    The checks need the columns that a draft finds, and programs rely on the file's own.
+    """
     from tracekit.inputs.whole.python_values import warn
 
-    with suppress(TracekitError):
+    try:
         drafted = _read_like_analyze(path)
-        if sum(map(len, drafted)) > sum(map(len, known)):
-            return drafted
-        if any(DRAFTED in readers_of(trace) for trace in drafted):
-            warn(
-                f"note: {known[0].path} keeps its own columns, which the checks do not read. "
-                "To guess their meaning as analyze does, pass the path in a list."
-            )
+    except TracekitError:
+        return known
+    if sum(map(len, drafted)) > sum(map(len, known)):
+        return drafted
+    if not any(DRAFTED in readers_of(trace) for trace in drafted):
+        return known
+    if len(drafted) == len(known) == 1 and _agree(drafted[0], known[0]):
+        columns = {**known[0].columns, **drafted[0].columns}
+        return [replace(drafted[0], columns=columns, seq=known[0].seq, numbered=known[0].numbered)]
+    warn(
+        f"note: {known[0].path} keeps its own columns, which the checks do not read. "
+        "To guess their meaning as analyze does, pass the path in a list."
+    )
     return known
+
+
+def _agree(first: Trace, second: Trace) -> bool:
+    """Whether two readings have the same events in the same rows, and differ in no shared column."""
+    if first.processes != second.processes:
+        return False
+    if not np.array_equal(first.process, second.process):
+        return False
+    if not np.array_equal(first.kind, second.kind):
+        return False
+    return all(
+        first.columns[name].to_arrow().equals(second.columns[name].to_arrow())
+        for name in first.columns.keys() & second.columns.keys()
+    )
 
 
 def write_parquet(trace: Trace | DataFrameLike, path: str | os.PathLike[str]) -> None:

@@ -8,13 +8,21 @@ import numpy as np
 import pandas as pd
 
 from tracekit.analysis.causes import with_server_events
+from tracekit.analysis.converting.converted_drafts import with_questions_of
 from tracekit.analysis.converting.python_files import keep_doubts
+from tracekit.analysis.result import RunResult
 from tracekit.base import exact_json
 from tracekit.execution import Execution
 from tracekit.inputs.read.descriptions.linking.names import in_natural_order
 from tracekit.inputs.whole.python_values import warn
 from tracekit.order.cuts import Cut
-from tracekit.report.figures.subjects import find_culprit, find_row, find_rows, require_own_cut
+from tracekit.report.figures.subjects import (
+    find_culprit,
+    find_row,
+    find_rows,
+    require_own_cut,
+    whole_run,
+)
 from tracekit.report.html.axis import Numbering
 from tracekit.report.state.caveats import describe_caveats
 from tracekit.report.state.model import ALL_KEYS, Series, StateTable
@@ -28,8 +36,12 @@ MAX_SHOWN = 100
 """The most processes, and the most keys, in one table of the state."""
 
 
-def trace_to_copy(execution: Execution) -> Trace:
+def trace_to_copy(result: RunResult) -> Trace:
     """Returns the run with its doubts declared, because a frame of it may be analyzed again."""
+    return with_questions_of(result.checks, whole_run(result).derive(_keep_doubts))
+
+
+def _keep_doubts(execution: Execution) -> Trace:
     return keep_doubts(execution.trace)
 
 
