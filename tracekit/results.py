@@ -6,7 +6,8 @@ The JSON form is part of a contract, ``tracekit.result/1``; its schema ships as
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+import textwrap
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import field, replace
 from enum import StrEnum
 from typing import Any
@@ -16,7 +17,6 @@ from tracekit.base.field_order import rejects_old_order
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.base.statements import Link, code_of, facts_of
 from tracekit.base.words import Style, clean, plain, wrapped
-from tracekit.story import Step, format_other_lines, format_parts, format_steps
 
 
 class Verdict(StrEnum):
@@ -65,6 +65,30 @@ class Edge:
 
 
 @immutable_value
+class Step:
+    """One step of a violation's story. The terminal and the report show the same steps.
+
+    Attributes
+    ----------
+    event, text, source, logged: see `WitnessEvent`.
+    after: the number of the earlier step that it follows from, counted from 1, or None.
+    tie: how it follows from that step: ``message 27 from n3``. Empty if it is simply the next event
+        of its process.
+    message: see `Edge`.
+    rival: whether it is one of `Violation.rivals`.
+    """
+
+    event: str
+    text: str
+    source: str | None = None
+    after: int | None = None
+    tie: str = ""
+    message: tuple[str, str] | None = None
+    rival: bool = False
+    logged: str | None = field(default=None, compare=False)
+
+
+@immutable_value
 class Cause:
     """What the servers did that led to a violation in the clients' history.
 
@@ -94,6 +118,7 @@ PER = "per"
 """The fact of a monitor's violation that gives the value of each field in its `per`."""
 SERVES = "serves the read"
 """The step of a cause that says only who responded."""
+BROKEN = "<- rule broken here"
 PARTS_OF_SUM = "parts of the sum"
 """A violation with this fact blames no event. Its events are some of that many parts."""
 
@@ -176,29 +201,6 @@ class Violation:
     def _repr_mimebundle_(self, include: object = None, exclude: object = None) -> dict[str, str]:
         """Makes a notebook show the whole story of one violation, but not of each in a list."""
         return {"text/plain": str(self)}
-
-
-def finding(violation: Violation, width: int = 100, style: Style = plain) -> list[str]:
-    """The lines of a violation: its summary, cause, steps with their links, and consequence."""
-    lines = wrapped(clean(violation.summary), width)
-    lines += wrapped(clean(violation.cause.summary), width) if violation.cause else []
-    if violation.broken_assumption:
-        lines += wrapped(clean(f"Assumption broken: {violation.broken_assumption}"), width)
-    if PARTS_OF_SUM in violation.facts:
-        lines += ["", *format_parts(violation.steps, violation.facts[PARTS_OF_SUM], width, style)]
-    elif violation.events:
-        lines += ["", *format_steps(violation.story, violation.culprit, width, style)]
-    if violation.other_lines:
-        ids = violation.facts[PER].values()
-        lines += ["", *format_other_lines(violation.other_lines, ids, width, style)]
-    lines += [""] if violation.argument else []
-    for first, *more in (wrapped(clean(sentence), width - 4) for sentence in violation.argument):
-        lines += [f"  {first}", *(f"    {line}" for line in more)]
-    lines += (
-        ["", *wrapped(clean(f"Consequence: {violation.damage}"), width)] if violation.damage else []
-    )
-    lines += ["", *wrapped(clean(violation.unless), width)] if violation.unless else []
-    return lines
 
 
 def steps_of(
@@ -417,3 +419,104 @@ def _steps_json(steps: Sequence[Step]) -> list[dict[str, Any]]:
         }
         for s in steps
     ]
+
+
+def finding(violation: Violation, width: int = 100, style: Style = plain) -> list[str]:
+    """The lines of a violation: its summary, cause, steps with their links, and consequence."""
+    lines = wrapped(clean(violation.summary), width)
+    lines += wrapped(clean(violation.cause.summary), width) if violation.cause else []
+    if violation.broken_assumption:
+        lines += wrapped(clean(f"Assumption broken: {violation.broken_assumption}"), width)
+    if PARTS_OF_SUM in violation.facts:
+        lines += ["", *_format_parts(violation.steps, violation.facts[PARTS_OF_SUM], width, style)]
+    elif violation.events:
+        lines += ["", *_format_steps(violation.story, violation.culprit, width, style)]
+    if violation.other_lines:
+        ids = violation.facts[PER].values()
+        lines += ["", *_format_other_lines(violation.other_lines, ids, width, style)]
+    lines += [""] if violation.argument else []
+    for first, *more in (wrapped(clean(sentence), width - 4) for sentence in violation.argument):
+        lines += [f"  {first}", *(f"    {line}" for line in more)]
+    lines += (
+        ["", *wrapped(clean(f"Consequence: {violation.damage}"), width)] if violation.damage else []
+    )
+    lines += ["", *wrapped(clean(violation.unless), width)] if violation.unless else []
+    return lines
+
+
+def _format_other_lines(
+    others: Iterable[tuple[str, str]], ids: Iterable[str], width: int, style: Style
+) -> list[str]:
+    """Quotes the lines that have the same id as the steps."""
+    lines = wrapped(clean(f"The last other lines with {' and '.join(ids)}:"), width)
+    for source, logged in others:
+        quoted = _quotation(f"{source}  {logged}", width - 2)
+        lines += [f"  {style(line, 'dim')}" for line in quoted]
+    return lines
+
+
+def _format_parts(steps: Sequence[Step], total: int, width: int, style: Style) -> list[str]:
+    """Lists the parts of a wrong sum, without numbers or blame."""
+    lines = ["The sum does not show which part is wrong:"]
+    for step in steps:
+        source = f"   ({step.source})" if step.source else ""
+        first, *more = wrapped(clean(f"{step.event}  {step.text}{source}"), width - 4)
+        lines += [f"  + {first}", *(f"    {line}" for line in more)]
+        lines += [f"    {style(line, 'dim')}" for line in _quotation(step.logged, width - 4)]
+    if others := total - len(steps):
+        lines.append(f"  + {others:,} more")
+    return lines
+
+
+def _format_steps(steps: Sequence[Step], blamed: str | None, width: int, style: Style) -> list[str]:
+    """One line per step: ``2  n2:77  stores it      message 207 from n1``.
+
+    What does not fit goes on the next line.
+    """
+    names = [clean(step.event) for step in steps]
+    texts = [
+        clean(f"{step.text}   ({step.source})" if step.source else step.text) for step in steps
+    ]
+
+    culprit = max(number for number, step in enumerate(steps, 1) if step.event == blamed)
+    marks = [f"<- conflicts with {culprit}" if step.rival else "" for step in steps]
+    marks[culprit - 1] = BROKEN
+    links = [f"{clean(step.tie)}   {mark}".strip() for step, mark in zip(steps, marks, strict=True)]
+
+    # The columns are the step's number, the event's name, the text and the link.
+    margin = len(f"  {len(names)}  ")
+    name_width = max(map(len, names)) + 2
+    indent = margin + name_width
+    text_width = min(max(map(len, texts)) + 3, width - indent - 24)
+
+    lines = []
+    for i, (step, name, text, link) in enumerate(zip(steps, names, texts, links, strict=True), 1):
+        padding = " " * (name_width - len(name))
+        head = f"{i:>{margin - 2}}  {style(name, 'name')}{padding}"
+        first, *more = wrapped(text, width - indent)
+        text_fits = not more and len(first) + 2 <= text_width
+        link_fits = indent + text_width + len(link) <= width
+
+        if link and text_fits and link_fits:
+            lines.append(head + first.ljust(text_width) + style(link, "dim"))
+        else:
+            lines.append(head + first)
+            lines += [" " * indent + line for line in more]
+            if link:
+                lines.append(" " * (indent + 2) + style(link, "dim"))
+        lines += [
+            " " * margin + style(line, "dim") for line in _quotation(step.logged, width - margin)
+        ]
+    return lines
+
+
+def _quotation(logged: str | None, width: int) -> list[str]:
+    """A line of the log. One that is too long for two lines loses its end."""
+    lines = textwrap.wrap(
+        clean(logged or ""),
+        max(width - 2, 20),
+        break_on_hyphens=False,
+        max_lines=2,
+        placeholder=" …",
+    )
+    return [f"| {line}" for line in lines]

@@ -13,8 +13,7 @@ import numpy as np
 from tracekit.base.locations import parse_event
 from tracekit.base.words import clean
 from tracekit.execution import Execution
-from tracekit.results import PARTS_OF_SUM, Violation
-from tracekit.story import Step
+from tracekit.results import PARTS_OF_SUM, Step, Violation
 
 # Sizes in pixels.
 WIDTH = 720

@@ -22,7 +22,7 @@ from tracekit.report.finding import sentences
 from tracekit.report.html.charts import SECONDS, label
 from tracekit.report.sketch import BLUE, RED
 from tracekit.report.times import Times
-from tracekit.story import Step
+from tracekit.results import Step
 
 GRAY = "#98a1ad"
 DARK = "#3d4651"

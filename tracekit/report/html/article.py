@@ -6,8 +6,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.checks.rules.check import Check
 from tracekit.report.finding import sentences
 from tracekit.report.headline import PROGRESS_RULE, checked_part
-from tracekit.results import PARTS_OF_SUM, CheckResult, Verdict, Violation
-from tracekit.story import Step
+from tracekit.results import PARTS_OF_SUM, CheckResult, Step, Verdict, Violation
 from tracekit.trace.run import PROGRESS
 
 

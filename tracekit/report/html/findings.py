@@ -12,8 +12,7 @@ from tracekit.report.html.article import Article
 from tracekit.report.html.clocks import describe_clock
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import plain
-from tracekit.results import SERVES, CheckResult, Verdict
-from tracekit.story import Step
+from tracekit.results import SERVES, CheckResult, Step, Verdict
 
 if TYPE_CHECKING:
     from tracekit.report.divergence import Divergence

@@ -9,7 +9,7 @@ from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.base.immutable import immutable_value
 from tracekit.report.finding import sentences
 from tracekit.report.stall import LABELS, group_quotes
-from tracekit.story import Step
+from tracekit.results import Step
 
 
 @immutable_value
