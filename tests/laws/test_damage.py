@@ -20,6 +20,7 @@ from tests.laws.ordered_logs import (
     calls,
     locks,
     message,
+    terms,
     text,
 )
 from tracekit.inputs.recognize.choice import ByLines, as_options
@@ -117,6 +118,12 @@ def passes(name, story, path):
 def test_damage_to_the_violating_line_never_gives_a_pass(name, story, damage):
     logs = damaged_logs(name, story, damage)
     assert [damaged for path, damaged in logs if passes(name, story, path)] == []
+
+
+def test_a_time_that_runs_into_a_name_is_not_another_process():
+    name = "lines, time at the end"
+    logs = damaged_logs(name, terms, "after chatter")
+    assert [passes(name, terms, path) for path, _ in logs] == [False]
 
 
 def test_an_operation_that_is_not_edn_is_not_harmless():

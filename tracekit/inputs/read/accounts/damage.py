@@ -31,6 +31,7 @@ quotes."""
 _TO_ZEROS = str.maketrans("123456789", "0" * 9)
 _OWN_START = r"\S[\s,;].*?"
 _UP_TO_TIME = re.compile(r"(.{0,40}?(?:\d\d:\d\d:\d\d|\b1\d{9}))(\S*\s[^A-Za-z]*[A-Za-z]+)?")
+_END_OF_TIME = r"\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?"
 _FIRST_WORDS = re.compile(r"\S+\s+\S+(\s+\S+)?")
 
 
@@ -77,7 +78,10 @@ class Damage:
             # off anywhere, so they are also found in the middle of whole lines.
             is_timed = is_glued & hold_any([f"^{_UP_TO_TIME.pattern}"], texts)
             timed = texts.filter(is_timed)
-            is_glued[is_timed] = self._with_seam(timed, are_records, after, self._timed_starts)
+            starts_timed = self._with_seam(timed, are_records, after, self._timed_starts)
+            # If lines end with their time, the next one's first word runs into it.
+            follows_time = self._with_seam(timed, are_records, _END_OF_TIME, self._worded_starts)
+            is_glued[is_timed] = starts_timed | follows_time
         return is_glued
 
     def find_joined(self, texts: pa.Array, are_records: AreRecords) -> Bool:
@@ -142,6 +146,12 @@ class Damage:
     @property
     def _timed_starts(self) -> str:
         return "|".join(sorted({start.short for start in self._starts if start.is_timed}))
+
+    @property
+    def _worded_starts(self) -> str:
+        """The starts that cannot be the rest of a time, as a digit or a Z could."""
+        starts = {start.short for start in self._starts}
+        return "|".join(sorted(start for start in starts if re.match("[A-Ya-z]", start)))
 
     @property
     def _long_starts(self) -> str:
