@@ -229,7 +229,7 @@ def test_a_frame_is_taken_or_the_error_says_what_to_do(tmp_path):
     with pytest.raises(TracekitError, match=r"tracekit\.read_trace"):
         tracekit.Execution(frame)
     with pytest.raises(TracekitError, match="not a recorded run"):
-        tracekit.write_parquet(frame.iloc[0], path)
+        tracekit.read_trace(frame.iloc[0])
     with pytest.raises(TracekitError, match="first argument of write_parquet"):
         tracekit.write_parquet(path, frame)
 
