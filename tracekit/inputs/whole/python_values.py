@@ -84,9 +84,8 @@ def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
         return [in_real_order(source) if source.accounts else source]
     if isinstance(source, str | os.PathLike):
         return [os.fspath(source)]
-    if hasattr(source, "iloc") and not hasattr(
-        source, "columns"
-    ):  # A pandas column is not a table.
+    is_pandas_column = hasattr(source, "iloc") and not hasattr(source, "columns")
+    if is_pandas_column:
         raise not_a_run(source)
     if hasattr(source, "__arrow_c_stream__"):
         return [_read_frame(source, settings)]
