@@ -110,16 +110,27 @@ def may_have_died_unobserved(raft: ServerStates, at: Int64) -> Bool:
 def is_seen_through_election(raft: ServerStates, at: Int64) -> Bool:
     """Shape (cases, names): whose states span each election.
 
-    They begin before the election's term, and go on to hold an entry of that term.
+    They begin before the election's term, and go on to store an entry of that term.
     """
     term = raft.term[at][:, None]
     states = np.flatnonzero(raft.flags(OBSERVED))
     first_term = np.full(len(raft.names), np.iinfo(np.int64).max)
     np.minimum.at(first_term, raft.process[states], raft.term[states])
     highest_stored = np.full(len(raft.names), -1)
-    np.maximum.at(highest_stored, raft.process[states], raft.numbers("raft.last_term")[states])
+    later = states[~has_first_log(raft, states)]
+    np.maximum.at(highest_stored, raft.process[later], raft.numbers("raft.last_term")[later])
     is_seen: Bool = (first_term < term) & (highest_stored >= term) & raft.assumed_whole.intact
     return is_seen
+
+
+def has_first_log(raft: ServerStates, at: Int64) -> Bool:
+    """Whether each state shows the log that its server was created with, before any term."""
+    begin = raft.begin[at]
+    index = raft.numbers("raft.last_index")
+    term = raft.numbers("raft.last_term")
+    is_unchanged = (index[at] == index[begin]) & (term[at] == term[begin])
+    has_first: Bool = raft.flags(OBSERVED)[at] & is_unchanged & (raft.term[begin] == 0)
+    return has_first
 
 
 def _find_exits(raft: ServerStates, at: Int64) -> Int64:

@@ -117,7 +117,22 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
         | ~raft.records_commits[sender]
     )
     answers[installed] = unless(doubt | unseen, others)
+    answers[_precede_run(raft, snapshots)] = YES
     return raft.unless_deferred(snapshots.at, answers)
+
+
+def _precede_run(raft: ServerStates, snapshots: Snapshots) -> Bool:
+    """Which snapshots a cluster was created from, so that no commit of theirs can be recorded.
+
+    A server has such a snapshot at its first start, and it ends before any leader's new entry.
+    """
+    start = raft.numbers("raft.log_from")
+    appends = np.flatnonzero(raft.leads & (start >= 1))
+    first_append = raft.sections.lowest(appends, start[appends])[snapshots.group]
+    is_older = (first_append < 0) | (snapshots.index < start[first_append])
+    is_first_start = (raft.named("raft.init") & raft.first)[snapshots.at]
+    precede_run: Bool = is_first_start & is_older
+    return precede_run
 
 
 def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> StaleInstalls:

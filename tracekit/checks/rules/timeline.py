@@ -454,6 +454,8 @@ class Timeline:
 
         No two commands at an index could then differ, so comparing them would prove nothing.
         """
+        if ONLY_CHANGES in self.trace.run.other:  # No template can have mistaken one for the other.
+            return ()
         commands = self.trace.get(command)
         indices = self.trace.get(index)
         if commands is None or indices is None or indices.texts is not None:

@@ -118,7 +118,10 @@ def _repeats_a_process(logs: Sequence[Trace]) -> bool:
     """Whether a process is in two of the logs, and no recorded `seq` says how they fit together."""
     if len(logs) < 2:
         return False
-    recorded = [_recorded_processes(log) for log in logs if not (log.numbered or log.fragment)]
+    # A Raft server's states begin with its start, so they do not continue another file.
+    may_continue = (log for log in logs if log.fragment and "raft.observed" not in log)
+    unplaced = {log for log in logs if not log.numbered}.difference(may_continue)
+    recorded = list(map(_recorded_processes, unplaced))
     return sum(map(len, recorded)) > len(frozenset().union(*recorded))
 
 

@@ -19,7 +19,8 @@ from tracekit.inputs.open.text import (
 from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS, has_log_records
 from tracekit.inputs.read.format import Format, have_phrases
 from tracekit.inputs.recognize.binaries import refuse_known_binary
-from tracekit.inputs.recognize.catalog import formats, formats_for
+from tracekit.inputs.recognize.catalog import find_format, formats, formats_for
+from tracekit.inputs.recognize.signatures import SIGNATURES
 from tracekit.trace.files.storage import VirtualPath
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import REQUIRED
@@ -27,6 +28,7 @@ from tracekit.trace.tables.arrow_types import schema_spelling
 
 GENERIC = ("tracekit-csv", "tracekit-jsonl")
 """Formats that anyone's log may fit by accident."""
+STATE_LINES = "raft-states"
 MAX_SET_UP = 1 << 26
 """In a program's own log, the first event is looked for in this many bytes."""
 BATCH = 64
@@ -58,6 +60,8 @@ def recognise(path: Path, head: bytes) -> Format | None:
                 help="name the format or a mapping with --from",
             )
 
+    if fitting and (states := _find_state_lines(path, head, fitting)):
+        return states
     fitting = [f for f in fitting if not any(other.refines == f.name for other in fitting)]
     fitting = [f for f in fitting if not f.fallback] or fitting
     if b"tracekit." in head:  # the metadata of a converted file quotes lines of its source
@@ -71,6 +75,21 @@ def recognise(path: Path, head: bytes) -> Format | None:
             help=f"choose one, as in --from {fitting[0].name}",
         )
     return fitting[0] if fitting else None
+
+
+def _find_state_lines(path: Path, head: bytes, fitting: list[Format]) -> Format | None:
+    """Returns the format of Raft's state lines, if they lie among a known server's own lines.
+
+    Whoever prints them wants them read.
+    """
+    if not all(format.scattered for format in fitting):
+        return None
+    names = {format.name for format in fitting}
+    if STATE_LINES not in names and len(head) >= HEAD:
+        with open_stream(path) as stream:
+            head = stream.read(BATCH * HEAD)
+    states = find_format(STATE_LINES) if SIGNATURES[STATE_LINES].fits(head) else None
+    return states if states and states.can_read(path, head) else None
 
 
 def _formats_that_read(path: Path, head: bytes) -> list[Format]:

@@ -42,7 +42,7 @@ from tracekit.checks.raft.commands import Commands, applied_commands, doubt_misp
 from tracekit.checks.raft.damage import damage_of
 from tracekit.checks.raft.logs import SHORT, Commits, Committed
 from tracekit.checks.raft.lost_entries import find_lost_entries
-from tracekit.checks.raft.observed import OBSERVED
+from tracekit.checks.raft.observed import OBSERVED, has_first_log
 from tracekit.checks.raft.rules.common import (
     COMMIT,
     ENTRIES,
@@ -97,9 +97,11 @@ def vote_up_to_date(raft: Raft) -> Finding:
     candidate_is_behind = has_older_term | is_shorter
 
     # A vote that only a state shows was cast at some earlier time. It counts only if the log is
-    # unchanged and has nothing from the term of the vote.
+    # unchanged and has got nothing in the term of the vote. A server may be created with entries of
+    # the first election's term.
     unchanged = (last_term == logs.last_term[votes.at]) & (last_index == logs.last_index[votes.at])
-    is_log_of_vote = grants_request | (unchanged & (last_term < votes.term))
+    is_older = (last_term < votes.term) | has_first_log(raft, votes.at)
+    is_log_of_vote = grants_request | (unchanged & is_older)
     both_ends = [last_term, last_index, candidacy.last_term, candidacy.last_index]
     ends_known = (np.minimum.reduce(both_ends) >= 0) & logs.ends_there[log_at]
 

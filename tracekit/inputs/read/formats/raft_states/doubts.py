@@ -41,7 +41,9 @@ def _find_wrong_indexes(life: Life) -> Iterator[str]:
                 "the commit index starts below 0; if your log counts from 0, "
                 "add 1 to the commit index and the snapshot's index in stateToTrace"
             )
-        if first.log.last_index and (first.term == 0 or first.log.term_at(1) == 0):
+        is_from_snapshot = first.log.snapshot_term > 0
+        has_placeholder = first.log.last_index and (first.term == 0 or first.log.term_at(1) == 0)
+        if has_placeholder and not is_from_snapshot:
             yield "a new server's log is not empty; leave out its placeholder in stateToTrace"
 
     for (_, old), (line, new) in pairwise(life.states()):

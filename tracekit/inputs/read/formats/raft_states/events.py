@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from operator import attrgetter
 from typing import Any
 
 from tracekit.inputs.read.formats.raft_states.half_steps import Elections
 from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Line, State, TermRuns
-from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
+from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life, find_teardown
 from tracekit.trace.values.code_places import FILE, FUNCTION, describe_place
 
 Row = dict[str, Any]
@@ -29,23 +29,21 @@ class Translator:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._elections = Elections(cluster)
-        self._voters = [name_of(server) for server in range(cluster.size)]
+        self._teardown = set(find_teardown(cluster))
         self._latest: dict[int, State] = {}
-        self._leaders_logs: dict[int, TermRuns] = {}
-        self._may_refuse_snapshots = False
-        for line, state in cluster.states():
-            if state.role == "leader":
-                self._leaders_logs.setdefault(state.term, state.log)
-            self._may_refuse_snapshots |= MAY_REFUSE in line.functions
+        self._may_refuse_snapshots = any(
+            MAY_REFUSE in line.functions for life in cluster.lives for line, _ in life.states()
+        )
 
-    def translate(self) -> list[Row]:
-        """Returns the events in the order of their lines."""
+    def translate(self, lives: Iterable[Life]) -> list[Row]:
+        """Returns the events of the lives in one file, in the order of their lines."""
+        self._latest.clear()
         rows: list[Row] = []
-        for life in self._cluster.lives:
+        for life in lives:
             rows += self._translate_states(life)
             rows += self._translate_deliveries(life)
             for line in life.lines:
-                if line.event == "stop":
+                if line.event == "stop" and line not in self._teardown:
                     rows.append(_new_row(line, "raft.crash", "crash"))
                 elif line.event == "held":
                     reason = f"has held its lock for {line.amount} s"
@@ -53,12 +51,15 @@ class Translator:
         return sorted(rows, key=lambda row: row["line"])
 
     def _translate_states(self, life: Life) -> Iterator[Row]:
+        configuration = None
         for line, new in self._elections.settle(life):
             old = self._latest.get(line.server)
             self._latest[line.server] = new
             change = _describe_log_change(old.log if old else None, new.log)
             if old is None:
-                row = _new_row(line, "raft.init") | {"raft.voters": self._voters}
+                row = _new_row(line, "raft.init")
+                if not self._cluster.configurations:
+                    row["raft.voters"] = list(map(name_of, sorted(self._cluster.servers)))
             elif line.event == "start" and life.previous and line.state:
                 row = _new_row(line, "raft.restart", "restart")
                 row |= _describe_loss(life.previous, line.state)
@@ -68,6 +69,10 @@ class Translator:
                     row["raft.rollback"] = True
             if line.event == "start":
                 row["smr.index"] = new.log.snapshot_index
+            if new.configuration and new.configuration != configuration:
+                configuration = new.configuration
+                row["raft.voters"] = list(map(name_of, configuration.voters))
+                row["raft.voters_outgoing"] = list(map(name_of, configuration.outgoing))
             yield row | change | _describe_state(new)
 
     def _removes_stale_entries(self, old: State, new: State, change: Row) -> bool:
@@ -75,7 +80,7 @@ class Translator:
 
         Many remove the entry that fails the consistency check, and get the right one later.
         """
-        leaders_log = self._leaders_logs.get(new.term)
+        leaders_log = self._elections.winners_logs.get(new.term)
         if leaders_log is None or change.get("raft.entry_terms") != []:
             return False
         index = change["raft.log_from"]

@@ -9,6 +9,9 @@ A handler that takes the lock twice shows a state that Raft does not have:
 But a server that really votes for server 1 again prints the same line. So a vote that is carried
 into a new term counts only if the same handler does not replace it next, and if either its function
 also casts other votes, or its candidate goes on to win.
+
+If each server has a file of its own, only their clocks say who had won by then. Clocks may differ,
+so a vote for the winner then also counts if it breaks no rule.
 """
 
 from __future__ import annotations
@@ -16,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import groupby, pairwise
 
-from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Line, State
+from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Line, State, TermRuns
 from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
 
 Step = tuple[Line, State]
@@ -26,26 +29,37 @@ class Elections:
     """What the states of a whole cluster show about its elections."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self._size = cluster.size
+        self._cluster = cluster
         self._candidates: set[tuple[int, int]] = set()
         self._won_at: dict[tuple[int, int], int] = {}
+        self.winners_logs: dict[int, TermRuns] = {}
         last_votes = {}
         for line, state in cluster.states():
             last_votes[state.term, line.server] = state.vote
-            if state.role != "follower" or state.vote == line.server:
+            if state.role != "follower":
                 self._candidates.add((state.term, line.server))
             if state.role == "leader":
-                self._won_at.setdefault((state.term, line.server), line.number)
+                self._won_at.setdefault((state.term, line.server), cluster.moment_of(line))
+                self.winners_logs.setdefault(state.term, state.log)
 
         self._supported = {
             (term, vote) for (term, voter), vote in last_votes.items() if vote != voter
         }
 
         self._voting_places: set[tuple[str, bool]] = set()
+        own_votes = []
         for life in cluster.lives:
             for (_, old), (line, new) in pairwise(life.states()):
                 if new.vote not in (old.vote, NOBODY) and not self._names_leader(line, new):
                     self._voting_places.add(_place_of(line, new))
+                if new.vote == line.server:
+                    own_votes.append((line, new, old.vote == new.vote))
+
+        # Some candidates have no role of their own, but a leftover vote for itself makes none.
+        for line, state, is_carried in own_votes:
+            campaigns_here = line.functions and _place_of(line, state) in self._voting_places
+            if campaigns_here or not is_carried:
+                self._candidates.add((state.term, line.server))
 
         self._real_votes: set[tuple[int, int, int]] = set()
 
@@ -59,9 +73,10 @@ class Elections:
             while before and len(steps) > 1 and self._is_unfinished(before, *steps[:2]):
                 del steps[0]
             for position, (line, state) in enumerate(steps):
-                if not 0 <= state.vote < self._size:
+                may_be_in_time = vote == NOBODY and self._may_be_in_time(state, steps[-1][1])
+                if state.vote not in self._cluster.servers:
                     vote = NOBODY
-                elif self._is_real_vote(life, before, line, state, steps[-1][1]):
+                elif may_be_in_time or self._is_real_vote(life, before, line, state, steps[-1][1]):
                     vote = state.vote
                     self._real_votes.add((line.server, state.term, vote))
 
@@ -94,14 +109,24 @@ class Elections:
         if state.vote == line.server:
             has_counted = candidacy in self._supported
         else:
-            has_counted = line.number < self._won_at.get(candidacy, 0) < next_line.number
+            moment, next_moment = map(self._cluster.moment_of, (line, next_line))
+            has_counted = moment < self._won_at.get(candidacy, moment) < next_moment
         is_leftover = state.vote == before.vote and state.role in (before.role, "follower")
         is_replaced = (state.vote, state.role) != (next_state.vote, next_state.role)
         return is_leftover and is_replaced and not has_counted
 
     def _names_leader(self, line: Line, state: State) -> bool:
         """Whether the vote is for a server that has already won."""
-        return self._won_at.get((state.term, state.vote), line.number) < line.number
+        moment = self._cluster.moment_of(line)
+        return self._won_at.get((state.term, state.vote), moment) < moment
+
+    def _may_be_in_time(self, state: State, last_of_term: State) -> bool:
+        """Whether this is a lawful vote for the winner, which only a clock could show to be late."""
+        if self._cluster.is_in_line_order or (state.term, state.vote) not in self._won_at:
+            return False
+        winners_log = self.winners_logs[state.term]
+        is_up_to_date = winners_log.end_before(state.term) >= state.log.end
+        return is_up_to_date and last_of_term.vote == state.vote
 
     def _is_real_vote(
         self, life: Life, before: State | None, line: Line, state: State, last_of_term: State
@@ -115,7 +140,7 @@ class Elections:
 
         if state.vote == before.vote:
             # Granting the request would change nothing, so no later line can show that.
-            may_be_granted = self._won_at.get(candidacy, 0) >= line.number
+            may_be_granted = candidacy in self._won_at and not self._names_leader(line, state)
             if may_be_granted and last_of_term.vote == state.vote:
                 return True
             return is_new_term and is_voting_place and candidacy in self._candidates

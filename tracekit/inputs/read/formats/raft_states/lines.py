@@ -35,6 +35,15 @@ class TermRuns(NamedTuple):
         """The index of the last entry, even if it is compacted."""
         return self.runs[-1][1] if self.runs else self.snapshot_index
 
+    @property
+    def end(self) -> tuple[int, int]:
+        """The last entry's term and index, by which a voter compares logs."""
+        return self.runs[-1] if self.runs else (self.snapshot_term, self.snapshot_index)
+
+    def end_before(self, term: int) -> tuple[int, int]:
+        """Returns the `end` that the log had before it got the entries of a term."""
+        return self._replace(runs=tuple(run for run in self.runs if run[0] < term)).end
+
     def term_at(self, index: int) -> int | None:
         """Returns the term of an entry, if the log shows it."""
         if index > self.snapshot_index:
@@ -65,8 +74,22 @@ class TermRuns(NamedTuple):
         return agreed + 1 if agreed < max(self.last_index, old.last_index) else None
 
 
+class Configuration(NamedTuple):
+    """The servers whose votes count. It is unknown if there are no `voters`.
+
+    outgoing: in joint consensus, the voters of the previous configuration.
+    """
+
+    voters: tuple[int, ...]
+    outgoing: tuple[int, ...]
+
+
 class State(NamedTuple):
-    """What a server knows. `saved` is a checksum of its disk, or empty."""
+    """What a server knows.
+
+    saved: a checksum of its disk, or empty.
+    configuration: None if the line does not state it.
+    """
 
     term: int
     role: str
@@ -75,6 +98,7 @@ class State(NamedTuple):
     log: TermRuns
     next_indexes: str
     saved: str
+    configuration: Configuration | None
 
 
 class Line(NamedTuple):
@@ -84,8 +108,8 @@ class Line(NamedTuple):
     ----------
     life: tells apart the instances of one server. `seq` counts the lines of each.
     functions: the stack, from the inside out and separated by commas. `file` has the first.
-    amount: the size of the cluster at a start, the index of what is applied or installed, or the
-        seconds for which a lock has been held.
+    amount: the size of the cluster at a start without voters, the index of what is applied or
+        installed, or the seconds for which a lock has been held.
     command: the one that is applied, or that of the last entry in a leader's log.
     """
 
@@ -170,10 +194,33 @@ def _parse_amount(event: str, fields: Mapping[str, str]) -> int:
         return _parse_count("seconds", fields["seconds"])
     if event != "start":
         return 0
+    if "voters" in fields:  # They take the place of the size.
+        _parse_server("server", fields["server"])
+        return 0
     servers = _parse_count("servers", fields["servers"])
-    if not _parse_count("server", fields["server"]) < servers <= MAX_SERVERS:
-        raise ValueError(f"servers count from 0, and there can be up to {MAX_SERVERS}")
+    if servers > MAX_SERVERS:
+        raise ValueError(f"there can be up to {MAX_SERVERS} servers")
+    if _parse_count("server", fields["server"]) >= servers:
+        raise ValueError("servers count from 0; if yours do not, or if they join, print voters=")
     return servers
+
+
+def _parse_server(name: str, text: str) -> int:
+    if not text.isdecimal() or _parse_count(name, text) >= MAX_SERVERS:
+        raise ValueError(f"{name}= takes the numbers of servers, from 0 to {MAX_SERVERS - 1}")
+    return int(text)
+
+
+@lru_cache(maxsize=256)
+def _parse_configuration(voters: str | None, outgoing: str) -> Configuration | None:
+    def parse(name: str, text: str) -> tuple[int, ...]:
+        return tuple(sorted({_parse_server(name, one) for one in text.split(",") if one}))
+
+    if outgoing and not voters:
+        raise ValueError("outgoing= needs voters= in the same line")
+    if voters is None:
+        return None
+    return Configuration(parse("voters", voters), parse("outgoing", outgoing))
 
 
 def _parse_state(fields: Mapping[str, str]) -> State:
@@ -189,6 +236,7 @@ def _parse_state(fields: Mapping[str, str]) -> State:
         log=_parse_log(fields.get("snapshot", "0:0"), fields["log"]),
         next_indexes=fields.get("next", ""),
         saved=fields.get("saved", ""),
+        configuration=_parse_configuration(fields.get("voters"), fields.get("outgoing", "")),
     )
 
 

@@ -15,8 +15,10 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
+from itertools import pairwise
 
-from tracekit.inputs.read.formats.raft_states.lines import Line, State
+from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Configuration, Line, State
 from tracekit.trace.origins.runner_tests import RunnerTest
 
 MAX_STOPPING_NS = 200 * 10**6
@@ -50,25 +52,53 @@ class Cluster:
     name: the test's name, if the lines have it.
     first_test, last_test: the positions, among the runner's tests, of those that used the servers.
     running: the latest life of each server.
+    is_one_output: whether the servers printed to the same file.
     """
 
     name: str
     first_test: int
     last_test: int
     has_steps: bool = False
+    is_one_output: bool = True
     lives: list[Life] = field(default_factory=list)
     running: dict[int, Life] = field(default_factory=dict)
 
-    @property
-    def size(self) -> int:
-        """The number of servers."""
+    @cached_property
+    def configurations(self) -> set[Configuration]:
+        """Those that the lines state. If there are none, every server is a voter."""
+        states = (state for life in self.lives for _, state in life.states())
+        return {state.configuration for state in states if state.configuration}
+
+    @cached_property
+    def servers(self) -> set[int]:
+        """All that are known to exist, even if they have no lines here."""
+        if self.configurations:
+            voters = (one.voters + one.outgoing for one in self.configurations)
+            return set(self.running).union(*voters)
         starts = (life.lines[0] for life in self.lives if life.lines[0].event == "start")
-        return max((line.amount for line in starts), default=max(self.running) + 1)
+        return set(range(max((line.amount for line in starts), default=max(self.running) + 1)))
+
+    @property
+    def may_have_other_files(self) -> bool:
+        """Whether some of its servers may have printed elsewhere. A learner is in no line's voters."""
+        is_alone = len(self.running) == 1 and bool(self.configurations)
+        return is_alone or bool(self.servers - self.running.keys())
+
+    @cached_property
+    def is_in_line_order(self) -> bool:
+        """Whether the order of the lines is that of the events. It is not after ``cat *.log``."""
+        lines = sorted((life.lines[0].number, life.lines[-1].number) for life in self.lives)
+        take_turns = any(last > first for (_, last), (first, _) in pairwise(lines))
+        return self.is_one_output and (take_turns or len(self.running) == 1)
+
+    def moment_of(self, line: Line) -> int:
+        """Returns a number by which the lines of different servers can be compared."""
+        return line.number if self.is_in_line_order else line.time_ns
 
     def states(self) -> list[tuple[Line, State]]:
-        """Returns the states of all servers, in the order of their lines."""
+        """Returns the states of all servers, in order."""
         states = (pair for life in self.lives for pair in life.states())
-        return sorted(states, key=lambda pair: pair[0].number)
+        return sorted(states, key=lambda pair: self.moment_of(pair[0]))
 
     def begin_life(self, line: Line) -> Life:
         """Adds a life with its first line."""
@@ -113,20 +143,36 @@ def find_clusters(lines: Iterable[Line], tests: Sequence[RunnerTest]) -> list[Cl
     return clusters
 
 
+def merge_clusters(parts: Sequence[Cluster]) -> Cluster:
+    """Returns the cluster whose servers have printed to several files. Give the oldest first."""
+    whole = Cluster(parts[0].name, parts[0].first_test, parts[0].last_test, is_one_output=False)
+    for part in parts:
+        whole.lives += part.lives
+        whole.running |= part.running
+    return whole
+
+
 def _starts_anew(line: Line, test: int, cluster: Cluster) -> bool:
     """Whether a line begins the next cluster. Within one test, an empty start is a lost state."""
     if line.event != "start" or line.state is None:
         return False
     if line.test and cluster.name and line.test != cluster.name:
         return True
-    is_empty = not any(term for term, _ in line.state.log.runs) and line.state.term <= 1
-    if not is_empty or test != cluster.first_test:
-        return is_empty
+    is_new = _is_new(line.state)
+    if not is_new or test != cluster.first_test:
+        return is_new
 
     # The runner shows no end, but only a tester can take away a disk that was in use.
     previous = cluster.running.get(line.server)
     disks = {state.saved for _, state in previous.states()} if previous else set()
     return line.state.saved == EMPTY_DISK and len(disks - {EMPTY_DISK, ""}) > 1
+
+
+def _is_new(state: State) -> bool:
+    """Whether a server has never run. A library may create it with an entry for its voters."""
+    may_be_bootstrap = bool(state.configuration) and state.vote == NOBODY
+    has_entries = any(term for term, _ in state.log.runs)
+    return state.term <= 1 and (may_be_bootstrap or not has_entries)
 
 
 def drop_undone_steps(cluster: Cluster) -> None:
@@ -147,8 +193,8 @@ def drop_undone_steps(cluster: Cluster) -> None:
             break
 
 
-def drop_teardown(cluster: Cluster) -> None:
-    """Removes the stops with which a test ends, since they are no faults."""
+def find_teardown(cluster: Cluster) -> Iterator[Line]:
+    """Yields the stops with which a test ends. They are not faults."""
     ends = [life.lines for life in cluster.running.values()]
     last_time = max(lines[-1].time_ns for lines in ends)
     steps = (line for lines in ends for line in lines[-2:] if line.event != "stop")
@@ -157,4 +203,4 @@ def drop_teardown(cluster: Cluster) -> None:
         # A server notices that it was stopped only when it next takes its lock.
         is_final = lines[-1].time_ns > max(last_step - MAX_STOPPING_NS, last_time - MAX_IDLE_NS)
         if lines[-1].event == "stop" and is_final and len(lines) > 1:
-            lines.pop()
+            yield lines[-1]

@@ -26,15 +26,15 @@ from tracekit.inputs.read.formats.raft_states.events import Translator, name_of
 from tracekit.inputs.read.formats.raft_states.lines import MARK, Line, parse_line
 from tracekit.inputs.read.formats.raft_states.lives import (
     Cluster,
-    drop_teardown,
     drop_undone_steps,
     find_clusters,
+    merge_clusters,
 )
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.origins.runner_tests import RunnerTest, mark_test, merge_tests
 from tracekit.trace.run import ONLY_CHANGES, Run
-from tracekit.trace.trace import TORN, Trace
+from tracekit.trace.trace import TORN, Fragment, Trace, relocated
 
 NAME = "raft-states"
 EXAMPLE = (
@@ -107,17 +107,48 @@ def _build_trace(path: Path, cluster: Cluster) -> Trace:
     doubt = find_doubt(cluster)
     obstacle = doubt or find_misplaced_command(cluster)
     drop_undone_steps(cluster)
-    drop_teardown(cluster)
     run = Run(
-        n=cluster.size,
+        n=len(cluster.servers),
         undecidable=BEYOND_THE_LINES,
         unsure=(doubt,) if doubt else (),
         unread=(obstacle,) if obstacle else (),
         repeats="keep",
         other={ONLY_CHANGES: True},
     )
+    trace = _translate(path, cluster, Translator(cluster), run)
+    if not cluster.may_have_other_files:
+        return trace
+    fragment = Fragment(frozenset(trace.processes), frozenset(), (path, cluster), _combine)
+    return replace(trace, fragment=fragment)
+
+
+def _combine(files: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
+    """Translates the servers' files again, since one file alone does not show which votes are real."""
+    contents = {file: file.fragment.contents for file in files if file.fragment}
+    oldest_first = sorted(files, key=lambda file: contents[file][1].lives[0].lines[0].time_ns)
+    whole = merge_clusters([contents[file][1] for file in oldest_first])
+    translator = Translator(whole)
+    misplaced = find_misplaced_command(whole)
+    rebuilt = {}
+    for file in oldest_first:
+        unread = file.run.unread or ((misplaced,) if misplaced else ())
+        run = replace(file.run, n=len(whole.servers), unread=unread)
+        events = relocated(_translate(*contents[file], translator, run), [file])
+        rebuilt[file] = replace(
+            file,
+            process=events.process,
+            seq=events.seq,
+            kind=events.kind,
+            columns=events.columns,
+            run=run,
+            fragment=None,
+        )
+    return [*(rebuilt[file] for file in files), *others]
+
+
+def _translate(path: Path, cluster: Cluster, translator: Translator, run: Run) -> Trace:
     builder = TraceBuilder([name_of(server) for server in sorted(cluster.running)], run)
-    for row in Translator(cluster).translate():
+    for row in translator.translate(cluster.lives):
         builder.add(row)
     columns = {
         "source": constant(path.name, len(builder)),
