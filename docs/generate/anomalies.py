@@ -17,16 +17,25 @@ class Row:
     system: str
     anomaly: str
     status: str
-    record: str
     control: list[str]
     finding: str
     setup: str
+    record: str = ""
+    script: str = ""
     confirmed: str = ""
     upstream: str = ""
     runs: int = 1
     apt: str = ""
     conda: str = ""
     pip: str = ""
+
+    def commands(self, folder: str = EXAMPLES, *, is_control: bool = False) -> list[list[str]]:
+        """Returns the commands that reproduce the anomaly, or that run its control, in order."""
+        if self.record:
+            return [["tracekit", *self.arguments(folder, is_control=is_control)]]
+        text = self.script.replace(*self.control) if is_control else self.script
+        program, log, *options = text.split()
+        return [["python", f"{folder}/{program}", log, *options], ["tracekit", "analyze", log]]
 
     def arguments(self, folder: str = EXAMPLES, *, is_control: bool = False) -> list[str]:
         """Returns the arguments of ``tracekit`` that reproduce the anomaly, or that run its control
@@ -66,7 +75,7 @@ def _write_section(name: str, row: Row) -> str:
     }
     needs = [f"`{installer} {packages}`" for installer, packages in installers.items() if packages]
     commands = [
-        " ".join(["tracekit", *row.arguments(is_control=is_control)])
+        " && ".join(map(" ".join, row.commands(is_control=is_control)))
         for is_control in (False, True)
     ]
     lines = [

@@ -10,6 +10,7 @@ import sys
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import TextIO
 
 import click
 
@@ -20,6 +21,7 @@ ROWS = read_rows()
 REPRODUCED = "reproduced"
 HELD = "held"
 OUTCOMES = {0: HELD, 1: "violated", 3: "undecided"}
+PROGRAMS = {"python": [sys.executable], "tracekit": [sys.executable, "-m", "tracekit"]}
 NUMBER = r"\d+(?:[.,]\d+)*"
 
 
@@ -36,16 +38,29 @@ def run_once(row: Row, folder: Path, seed: int, *, is_control: bool) -> str:
     outcome.
     """
     folder.mkdir(parents=True, exist_ok=True)
-    arguments = row.arguments(str(ROOT / EXAMPLES), is_control=is_control)
-    command = [sys.executable, "-m", "tracekit", *arguments, "--seed", str(seed)]
+    *scripts, check = row.commands(str(ROOT / EXAMPLES), is_control=is_control)
+    if row.record:
+        check += ["--seed", str(seed)]
     output = folder / "output.txt"
     with output.open("w") as file:
-        code = subprocess.call(
-            command, cwd=folder, env=python_environment(), stdout=file, stderr=file
-        )
+        for script in scripts:
+            if _call(script, folder, file):
+                return "failed"
+        code = _call(check, folder, file)
     if code == 1 and shows_finding(row.finding, output.read_text("utf-8")):
         return REPRODUCED
     return OUTCOMES.get(code, "failed")
+
+
+def _call(command: list[str], folder: Path, output: TextIO) -> int:
+    program, *arguments = command
+    return subprocess.call(
+        [*PROGRAMS[program], *arguments],
+        cwd=folder,
+        env=python_environment(),
+        stdout=output,
+        stderr=output,
+    )
 
 
 @click.command(help=__doc__)
