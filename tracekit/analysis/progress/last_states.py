@@ -83,15 +83,22 @@ def _describe_server(trace: Trace, rows: Int64) -> Iterator[Sentence]:
         parts.append(f"snapshot {snapshot}")
     parts.append(f"commit {_last(trace, state, 'raft.commit')}")
     parts.append(f"applied {_last(trace, rows, 'smr.index') or 0}")
+    voters = _last(trace, rows, "raft.voters")
+    outgoing = _last(trace, rows, "raft.voters_outgoing")
+    if outgoing:
+        parts.append(f"voters {' '.join(voters)} jointly with {' '.join(outgoing)}")
+    elif set(voters or ()) != set(trace.processes) and "raft.voters_outgoing" in trace:
+        parts.append(f"voters {' '.join(voters or ['unknown'])}")
     if trace.named("raft.crash")[rows[-1]]:
         parts.append("stopped")
     yield f"{name}: {', '.join(parts)}.", row
 
     if next_indexes := _last(trace, state, "raft.next_indexes"):
         voters = _last(trace, rows, "raft.voters") or ()
-        pairs = zip(voters, next_indexes.split(","), strict=False)
+        indexes = next_indexes.split(",")
+        pairs = zip(voters, indexes, strict=False)
         others = [f"{index} for {voter}" for voter, index in pairs if voter != name]
-        if others:
+        if others and len(voters) == len(indexes):
             yield f"{name}'s next index is {listed(others)}.", row
 
 

@@ -20,6 +20,7 @@ from tracekit.base.words import count, duration, with_subjects
 from tracekit.checks.rules.work import NO_EVENT, OPEN
 from tracekit.english.activity import CAMPAIGNS, IN_VAIN, RECEIVES, TIMER
 from tracekit.trace.provenance.accounts import DRAFTED, NEAR_MISS, Account
+from tracekit.trace.run import ONLY_CHANGES
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -164,7 +165,13 @@ def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
         and other.wait.missing != wait.missing
         and (wait.is_local or not other.wait.is_local)
     }
-    notes += [(f"{_state_wait(other)} either.", other.since) for other in list(others.values())[:1]]
+    if ONLY_CHANGES in trace.run.other and notes:
+        # Stalled servers print no states, so the time until the last line means nothing.
+        summary, _ = notes.pop(0)
+    else:
+        summary = _summarize(root)
+        if other := next(iter(others.values()), None):
+            notes.append((f"{_state_wait(other)} either.", other.since))
 
     bystanders = {*faults.stopped, *wait.bystanders}
     for its_doubt, other in waits:
@@ -174,7 +181,7 @@ def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
     return Stall(
         state=STATES.get(doubt, State.SUSPECTED),
         kind=root.work.kind,
-        summary=with_subjects(_summarize(root), trace.processes),
+        summary=with_subjects(summary, trace.processes),
         event=trace.event(root.since),
         source=trace.source(root.since),
         notes=as_notes(notes, trace),

@@ -48,6 +48,7 @@ from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.fields import is_recorded
 from tracekit.kernels.replication.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
 from tracekit.trace.columns import Column
+from tracekit.trace.run import ONLY_CHANGES
 
 
 class Configuration(NamedTuple):
@@ -273,7 +274,26 @@ class Members:
         before = self.raft.before(self.used)[at]
         by_after = _quorums(self.known, np.maximum(after, 0), did)
         by_before = _quorums(self.known, np.maximum(before, 0), did)
-        return np.maximum(by_after, by_before)
+        answers = np.maximum(by_after, by_before)
+        if ONLY_CHANGES in self.raft.trace.run.other:
+            earlier = self._used_for_pending_entries(at)
+            by_earlier = _quorums(self.known, np.maximum(earlier, 0), did)
+            answers = np.maximum(answers, np.where(earlier > 0, by_earlier, NO))
+        return answers
+
+    def _used_for_pending_entries(self, at: Int64) -> Int64:
+        """The configuration before a leader's latest change, if it commits only entries that it
+        had by then; else -1.
+
+        State lines do not say when a change takes effect, and a library may count these entries
+        either way. Both are safe, since the next change commits them under the new voters too.
+        """
+        raft = self.raft
+        previous = raft.before(self.used)
+        changes = (self.used != previous) | ~raft.still_leads
+        earlier = raft.carry_forward(np.where(raft.still_leads, previous, -1), changes)[at]
+        last_pending = raft.carry_forward(self.logs.last_index, changes)[at]
+        return np.where(raft.commit[at] <= last_pending, earlier, -1)
 
     # Configurations in the logs
 

@@ -7,6 +7,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.logs import Logs
+from tracekit.checks.raft.observed import PastByValue, are_logs_observed
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.rules.answers import YES, Answers, answer, unless
 from tracekit.checks.rules.facts import Facts
@@ -93,7 +94,8 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     own = np.where(snapshots.taken, known[snapshots.at], raft.before(known)[snapshots.at])
     answers = unless(~raft.records_commits[snapshots.at], answer(own >= snapshots.index, own >= 0))
     installed = ~snapshots.taken & (answers != YES)
-    until = logs.past.until(snapshots.at[installed])
+    past = PastByValue(raft, raft.numbers("time_ns")) if has_only_clocks(logs) else logs.past
+    until = past.until(snapshots.at[installed])
     starts = raft.execution.program_order.starts[:-1]
     last = until - 1 - (np.arange(len(starts)) == raft.process[snapshots.at[installed]][:, None])
     same_group = raft.section_of_name[: len(starts)] == snapshots.group[installed][:, None]
@@ -119,6 +121,11 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     answers[installed] = unless(doubt | unseen, others)
     answers[_precede_run(raft, snapshots)] = YES
     return raft.unless_deferred(snapshots.at, answers)
+
+
+def has_only_clocks(logs: Logs) -> bool:
+    """Whether only timestamps order the servers' states. They can then pass a snapshot."""
+    return bool(logs.past.why_no_order) and are_logs_observed(logs.raft)
 
 
 def _precede_run(raft: ServerStates, snapshots: Snapshots) -> Bool:

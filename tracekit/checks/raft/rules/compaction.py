@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from tracekit.base.arrays import Bool
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.raft.rules.common import (
     COMMIT,
     raft_rule,
@@ -17,6 +17,7 @@ from tracekit.checks.raft.snapshots import (
     Snapshots,
     StaleInstalls,
     committed_before,
+    has_only_clocks,
     last_entries,
     progress_beyond,
 )
@@ -26,6 +27,10 @@ from tracekit.checks.rules.answers import NO
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, every
 from tracekit.results import Violation
+
+COMMITS_BY_CLOCK = Statement(
+    Assumed.ORDER, "a commit precedes an installed snapshot if its timestamp is earlier"
+)
 
 
 @raft_rule(
@@ -61,12 +66,12 @@ def snapshot_safety(raft: Raft) -> Finding:
             return _describe_other_term(raft, snapshot, claims)
         return _describe_other_state(raft, snapshot)
 
-    why = Statement(
-        Why.EVENTS_MISSING, "it is not recorded whether its entries were already committed"
-    )
+    why = Statement(Why.EVENTS_MISSING, "no server is seen to commit its entries before it")
     certain = _disputed(snapshots, claims[claims.stated], "term") | states_differ
     any_installed = raft.sections.any(snapshots.at[~snapshots.taken])
     rests_on = raft.logs.past.rests_on if any_installed else ()
+    if any_installed and has_only_clocks(raft.logs):
+        rests_on += (COMMITS_BY_CLOCK,)
 
     def prove() -> Bool:
         # A commit before the snapshot may lack a template, but then no lower one could follow.

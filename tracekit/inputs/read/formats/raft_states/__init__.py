@@ -5,5 +5,6 @@ lives.py       sorts lines into clusters, and drops those that a crash has undon
 half_steps.py  tells real votes and roles from the leftovers of an unfinished step
 events.py      turns a server's successive states into events
 doubts.py      what keeps the lines from proving anything
+files.py       joins the files of servers that print separately
 reader.py      runs these steps
 """

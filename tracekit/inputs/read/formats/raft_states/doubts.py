@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from itertools import pairwise
 
+from tracekit.base.words import listed
 from tracekit.inputs.read.formats.raft_states.events import name_of
 from tracekit.inputs.read.formats.raft_states.lines import NOBODY
 from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
@@ -44,7 +45,10 @@ def _find_wrong_indexes(life: Life) -> Iterator[str]:
         is_from_snapshot = first.log.snapshot_term > 0
         has_placeholder = first.log.last_index and (first.term == 0 or first.log.term_at(1) == 0)
         if has_placeholder and not is_from_snapshot:
-            yield "a new server's log is not empty; leave out its placeholder in stateToTrace"
+            yield (
+                "a new server's log is not empty; leave out its placeholder, "
+                "and count the entries after it from 1 (stateToTrace does this in a lab)"
+            )
 
     for (_, old), (line, new) in pairwise(life.states()):
         growth = new.log.last_index - old.log.last_index
@@ -93,16 +97,39 @@ def find_misplaced_command(cluster: Cluster) -> str | None:
     return None
 
 
-def find_forgotten_vote(cluster: Cluster) -> str | None:
-    """Returns the first restart that loses a vote. It breaks a rule only if a second vote follows."""
-    for life in cluster.lives:
+def note_losses(cluster: Cluster) -> tuple[str, ...]:
+    """Returns the first restart that loses a vote, and the first that loses the voters.
+
+    Either breaks a rule only once the server acts on it.
+    """
+    notes = (
+        next((note for life in cluster.lives for note in find(life)), None)
+        for find in (_find_forgotten_vote, _find_forgotten_voters)
+    )
+    return tuple(filter(None, notes))
+
+
+def _find_forgotten_vote(life: Life) -> Iterator[str]:
+    start = life.lines[0]
+    earlier = [state for _, state in life.previous.states()] if life.previous else []
+    if not earlier or start.state is None or start.state.vote != NOBODY:
+        return
+    if earlier[-1].term == start.state.term and earlier[-1].vote != NOBODY:
+        yield (
+            f"{name_of(start.server)} forgot its vote when it restarted (line {start.number}), "
+            f"so it could vote twice in term {start.state.term}"
+        )
+
+
+def _find_forgotten_voters(life: Life) -> Iterator[str]:
+    """Some libraries find their voters again as they replay the log, so the loss must last."""
+    old = life.previous.configurations[-1:] if life.previous else []
+    new = life.configurations
+    if old and len(set(new)) == 1 and old[0].voters and new[0].voters != old[0].voters:
         start = life.lines[0]
-        earlier = [state for _, state in life.previous.states()] if life.previous else []
-        if not earlier or start.state is None or start.state.vote != NOBODY:
-            continue
-        if earlier[-1].term == start.state.term and earlier[-1].vote != NOBODY:
-            return (
-                f"{name_of(start.server)} forgot its vote when it restarted (line {start.number}), "
-                f"so it could vote twice in term {start.state.term}"
-            )
-    return None
+        had = listed([name_of(voter) for voter in old[0].voters])
+        has = listed([name_of(voter) for voter in new[0].voters] or ["none"])
+        yield (
+            f"{name_of(start.server)}'s voters changed from {had} to {has} "
+            f"when it restarted (line {start.number})"
+        )

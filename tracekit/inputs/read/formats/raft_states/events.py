@@ -5,11 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from operator import attrgetter
+from pathlib import Path
 from typing import Any
 
+import numpy as np
+
+from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.read.formats.raft_states.half_steps import Elections
 from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Line, State, TermRuns
 from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life, find_teardown
+from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.columns import Column
+from tracekit.trace.run import Run
+from tracekit.trace.trace import Trace
 from tracekit.trace.values.code_places import FILE, FUNCTION, describe_place
 
 Row = dict[str, Any]
@@ -107,6 +115,17 @@ class Translator:
         taken = final and offered.get(final.log.snapshot_index)
         if taken and taken.number > last_applied.number:
             yield _new_row(taken, "smr.install") | {"smr.index": taken.amount}
+
+
+def build_trace(path: str, cluster: Cluster, translator: Translator, run: Run) -> Trace:
+    """Returns the events of the servers that have printed to one file."""
+    builder = TraceBuilder([name_of(server) for server in sorted(cluster.running)], run)
+    for row in translator.translate(cluster.lives):
+        builder.add(row)
+    columns = {"source": constant(Path(path).name, len(builder))}
+    if cluster.is_in_line_order:
+        columns["index"] = Column(np.arange(len(builder)))
+    return builder.build(at=path, path=path, columns=columns)
 
 
 def _new_row(line: Line, name: str, kind: str = "internal") -> Row:

@@ -42,6 +42,11 @@ class Life:
         """Yields the lines that have a state."""
         return ((line, line.state) for line in self.lines if line.state)
 
+    @property
+    def configurations(self) -> list[Configuration]:
+        """Those that its lines state, in order."""
+        return [state.configuration for _, state in self.states() if state.configuration]
+
 
 @dataclass
 class Cluster:
@@ -66,8 +71,7 @@ class Cluster:
     @cached_property
     def configurations(self) -> set[Configuration]:
         """Those that the lines state. If there are none, every server is a voter."""
-        states = (state for life in self.lives for _, state in life.states())
-        return {state.configuration for state in states if state.configuration}
+        return {one for life in self.lives for one in life.configurations}
 
     @cached_property
     def servers(self) -> set[int]:
@@ -89,7 +93,8 @@ class Cluster:
         """Whether the order of the lines is that of the events. It is not after ``cat *.log``."""
         lines = sorted((life.lines[0].number, life.lines[-1].number) for life in self.lives)
         take_turns = any(last > first for (_, last), (first, _) in pairwise(lines))
-        return self.is_one_output and (take_turns or len(self.running) == 1)
+        active = {life.lines[0].server for life in self.lives if len(life.lines) > 1}
+        return self.is_one_output and (take_turns or len(active) < 2)
 
     def moment_of(self, line: Line) -> int:
         """Returns a number by which the lines of different servers can be compared."""

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.inputs.open.text import first_line, read_text
-from tracekit.inputs.parse.columns import collector_paused, constant
+from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.go_tests import find_tests
 from tracekit.inputs.parse.lines import lines_by_number
 from tracekit.inputs.read.accounts.ledger import Ledger
@@ -19,22 +19,21 @@ from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.raft_states.doubts import (
     find_doubt,
-    find_forgotten_vote,
     find_misplaced_command,
+    note_losses,
 )
-from tracekit.inputs.read.formats.raft_states.events import Translator, name_of
+from tracekit.inputs.read.formats.raft_states.events import Translator, build_trace
+from tracekit.inputs.read.formats.raft_states.files import as_fragment
 from tracekit.inputs.read.formats.raft_states.lines import MARK, Line, parse_line
 from tracekit.inputs.read.formats.raft_states.lives import (
     Cluster,
     drop_undone_steps,
     find_clusters,
-    merge_clusters,
 )
-from tracekit.trace.builder import TraceBuilder
-from tracekit.trace.columns import Column, matching
+from tracekit.trace.columns import matching
 from tracekit.trace.origins.runner_tests import RunnerTest, mark_test, merge_tests
 from tracekit.trace.run import ONLY_CHANGES, Run
-from tracekit.trace.trace import TORN, Fragment, Trace, relocated
+from tracekit.trace.trace import TORN, Trace
 
 NAME = "raft-states"
 EXAMPLE = (
@@ -73,8 +72,8 @@ def read(path: Path) -> list[Trace]:
         traces = []
         for cluster in clusters:
             trace = _build_trace(path, cluster)
-            note = find_forgotten_vote(cluster)
-            own_account = replace(account, notes=(note,)) if note else account
+            notes = note_losses(cluster)
+            own_account = replace(account, notes=notes) if notes else account
             trace = replace(trace, accounts=(own_account,), set_aside=set_aside)
             test = _find_own_test(cluster, clusters, tests)
             traces.append(mark_test(trace, test) if test else trace)
@@ -115,46 +114,8 @@ def _build_trace(path: Path, cluster: Cluster) -> Trace:
         repeats="keep",
         other={ONLY_CHANGES: True},
     )
-    trace = _translate(path, cluster, Translator(cluster), run)
-    if not cluster.may_have_other_files:
-        return trace
-    fragment = Fragment(frozenset(trace.processes), frozenset(), (path, cluster), _combine)
-    return replace(trace, fragment=fragment)
-
-
-def _combine(files: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
-    """Translates the servers' files again, since one file alone does not show which votes are real."""
-    contents = {file: file.fragment.contents for file in files if file.fragment}
-    oldest_first = sorted(files, key=lambda file: contents[file][1].lives[0].lines[0].time_ns)
-    whole = merge_clusters([contents[file][1] for file in oldest_first])
-    translator = Translator(whole)
-    misplaced = find_misplaced_command(whole)
-    rebuilt = {}
-    for file in oldest_first:
-        unread = file.run.unread or ((misplaced,) if misplaced else ())
-        run = replace(file.run, n=len(whole.servers), unread=unread)
-        events = relocated(_translate(*contents[file], translator, run), [file])
-        rebuilt[file] = replace(
-            file,
-            process=events.process,
-            seq=events.seq,
-            kind=events.kind,
-            columns=events.columns,
-            run=run,
-            fragment=None,
-        )
-    return [*(rebuilt[file] for file in files), *others]
-
-
-def _translate(path: Path, cluster: Cluster, translator: Translator, run: Run) -> Trace:
-    builder = TraceBuilder([name_of(server) for server in sorted(cluster.running)], run)
-    for row in translator.translate(cluster.lives):
-        builder.add(row)
-    columns = {
-        "source": constant(path.name, len(builder)),
-        "index": Column(np.arange(len(builder))),
-    }
-    return builder.build(at=str(path), path=str(path), columns=columns)
+    trace = build_trace(str(path), cluster, Translator(cluster), run)
+    return as_fragment(trace, cluster) if cluster.may_have_other_files else trace
 
 
 def _find_own_test(
