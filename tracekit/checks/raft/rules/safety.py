@@ -102,6 +102,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
     unchanged = (last_term == logs.last_term[votes.at]) & (last_index == logs.last_index[votes.at])
     is_older = (last_term < votes.term) | has_first_log(raft, votes.at)
     is_log_of_vote = grants_request | (unchanged & is_older)
+    is_log_of_vote |= ~candidate_is_behind & _is_harmless_batch(raft, votes, candidacy)
     both_ends = [last_term, last_index, candidacy.last_term, candidacy.last_index]
     ends_known = (np.minimum.reduce(both_ends) >= 0) & logs.ends_there[log_at]
 
@@ -127,6 +128,25 @@ def vote_up_to_date(raft: Raft) -> Finding:
         return proven
 
     return raft.keep_proven(every(votes, answers, describe, why), prove)
+
+
+def _is_harmless_batch(raft: Raft, votes: Votes, candidacy: Candidacy) -> Bool:
+    """Whether the entries that a state shows together with a vote cannot have made it wrong.
+
+    A library may save several steps at once. The entries are then harmless if they come from the
+    winner, or if the candidate has as many.
+    """
+    is_observed = raft.flags(OBSERVED)
+    last_term = raft.logs.last_term[votes.at]
+    last_index = raft.logs.last_index[votes.at]
+    has_as_many = (candidacy.last_term > last_term) | (
+        (candidacy.last_term == last_term) & (candidacy.last_index >= last_index)
+    )
+    is_from_winner = (last_term == votes.term) & votes.among(
+        raft.leaders, "term", candidate="process"
+    )
+    is_harmless: Bool = is_observed[votes.at] & (last_term >= 0) & (has_as_many | is_from_winner)
+    return is_harmless
 
 
 def _describe_stale_vote(raft: Raft, vote: Votes, candidacy: Candidacy, log_at: int) -> Violation:

@@ -21,7 +21,9 @@ class Printer:
             state |= {"role": "follower", "commit": 0, "life": len(self.lines)}
             self.counts[server] = 0
             fields = {"servers": 3} | fields
-        state |= {name: fields[name] for name in fields.keys() & {*NEW, "saved"}}
+        state |= {
+            name: fields[name] for name in fields.keys() & {*NEW, "saved", "voters", "outgoing"}
+        }
         words = " ".join(f"{name}={value}" for name, value in (state | fields).items())
         time = datetime(2026, 5, 4) + timedelta(milliseconds=len(self.lines))
         self.lines.append(
@@ -29,6 +31,24 @@ class Printer:
             f"seq={self.counts[server]}"
         )
         self.counts[server] += 1
+
+
+def split_by_server(lines, skew_ms=0):
+    """Returns each server's lines. Each clock is ahead of the one before by `skew_ms`."""
+    files = {}
+    for line in lines:
+        time, rest = line.split(" ", 1)
+        server = int(rest.split()[2].removeprefix("server="))
+        skewed = datetime.fromisoformat(time) + timedelta(milliseconds=server * skew_ms)
+        files.setdefault(server, []).append(f"{skewed.isoformat()} {rest}\n")
+    return ["".join(files[server]) for server in sorted(files)]
+
+
+def write_files(folder, texts):
+    paths = [folder / f"server-{number}.log" for number in range(len(texts))]
+    for path, text in zip(paths, texts, strict=True):
+        path.write_text(text)
+    return paths
 
 
 def print_script(script):

@@ -7,10 +7,12 @@ import pytest
 
 import tracekit
 from tests.checks.raft.machine import Machine
-from tests.inputs.read.formats.raft_states.printing import Printer
+from tests.inputs.read.formats.raft_states.printing import Printer, split_by_server, write_files
 from tracekit.inputs.read.formats.raft_states.lines import TermRuns
 
 STYLES = ("whole", "term first", "role first", "keeps leader", "truncates first")
+SEED_OF_JOINT_CONSENSUS = 1
+NEED_ONE_ORDER = {"raft.commit-quorum", "raft.leader-quorum"}
 COMPARE_COMMANDS = {
     "raft.log-matching",
     "raft.state-machine-safety",
@@ -21,8 +23,9 @@ COMPARE_COMMANDS = {
 
 
 class Printed(Machine):
-    def __init__(self, style):
+    def __init__(self, style, prints_voters=False):
         self.style = style
+        self.prints_voters = prints_voters
         self.printer = Printer()
         self.compacted = {}
         self.handler = ""
@@ -43,7 +46,8 @@ class Printed(Machine):
         if self.style == "keeps leader" and self.handler == "raft.append_entries":
             leaders = [one for one in self.processes if one.role == "leader"]
             vote = next((one.name[1:] for one in leaders if one.term == process.term), vote)
-        return {
+        voters, outgoing = (",".join(name[1:] for name in names) for names in process.members)
+        return ({"voters": voters, "outgoing": outgoing} if self.prints_voters else {}) | {
             "term": process.term,
             "role": process.role,
             "vote": vote,
@@ -109,6 +113,58 @@ def test_the_lines_show_the_faults_of_a_full_recording(seed, tmp_path):
         broken.discard("raft.one-vote-per-term")
     assert broken - COMPARE_COMMANDS <= {one.check for one in by_lines.violations}
     assert broken or not by_lines.violations
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(20))
+def test_a_correct_raft_that_changes_its_voters_passes(seed, tmp_path):
+    machine = Printed("whole", prints_voters=True)
+    result = machine.play(seed, tmp_path / "run.log", actions=20)
+    assert result.verdict is tracekit.Verdict.HOLDS, result
+
+
+@pytest.mark.slow
+def test_such_a_run_is_accused_without_its_voters(tmp_path):
+    machine = Printed("whole")
+    result = machine.play(SEED_OF_JOINT_CONSENSUS, tmp_path / "run.log", actions=20)
+    assert any(outgoing for _, outgoing in machine.configurations.values())
+    assert result.verdict is tracekit.Verdict.VIOLATED
+
+
+@pytest.mark.sweep(quick=0, slow=24)
+@pytest.mark.parametrize("style", STYLES)
+@pytest.mark.parametrize("seed", range(20))
+def test_a_correct_raft_passes_in_a_file_for_each_server(seed, style, tmp_path):
+    machine = Printed(style)
+    machine.play(seed, tmp_path / "run.log")
+    texts = split_by_server(machine.printer.lines)
+    for files in (texts, ["".join(texts)]):
+        result = tracekit.analyze(write_files(tmp_path, files))
+        assert result.verdict is tracekit.Verdict.HOLDS, result
+
+
+@pytest.mark.sweep(quick=0, slow=16)
+@pytest.mark.parametrize("skew_ms", [-5000, -7, 7, 5000])
+@pytest.mark.parametrize("seed", range(20))
+def test_clocks_that_differ_and_missing_files_accuse_nobody(seed, skew_ms, tmp_path):
+    machine = Printed("whole", prints_voters=True)
+    machine.play(seed, tmp_path / "run.log", actions=20)
+    texts = split_by_server(machine.printer.lines, skew_ms)
+    for files in (texts, texts[1:], texts[:1], ["".join(texts)]):
+        result = tracekit.analyze(write_files(tmp_path, files))
+        assert not result.violations, result
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(20))
+def test_separate_files_hide_no_fault(seed, tmp_path):
+    machine = Printed("whole")
+    in_one_file = machine.play(seed, tmp_path / "run.log", actions=16, mistakes=0.01)
+    apart = tracekit.analyze(write_files(tmp_path, split_by_server(machine.printer.lines)))
+    broken = {one.check for one in in_one_file.violations}
+    passed = {one.check for one in apart.checks if one.verdict is tracekit.Verdict.HOLDS}
+    assert not broken & passed
+    assert broken - NEED_ONE_ORDER <= {one.check for one in apart.violations}
 
 
 def test_runs_differ_where_their_entries_do():

@@ -56,6 +56,7 @@ def test_a_habit_passes(steps):
             "grant (called from Vote), in a.go",
         ),
         ("2 term=1 role=candidate vote=2 in=tick / 2 vote=0 in=Vote", "S2 voted for S2 and S0"),
+        ("1 term=2 vote=1 in=tick / 1 term=3 in=tick / 1 vote=0 in=Vote", "S1 and S0 in term 3"),
         ("0 term=2 in=Append / 0 log=1,2 in=Start", "It left term 1 without stepping down"),
         ("0 log=1x2 / 0 apply index=2 command=y", "applied entry 2 when only S0 had stored it"),
         ("1 term=2 vote=-1 in=Beat / 1 start term=1", "term was changed but not saved in Beat"),

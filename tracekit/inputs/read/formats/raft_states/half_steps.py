@@ -68,15 +68,16 @@ class Elections:
         before: State | None = None
         for _, group in groupby(life.states(), key=lambda step: step[1].term):
             steps = list(group)
+            _, last = steps[-1]
             vote = NOBODY
             has_campaigned = False
             while before and len(steps) > 1 and self._is_unfinished(before, *steps[:2]):
                 del steps[0]
             for position, (line, state) in enumerate(steps):
-                may_be_in_time = vote == NOBODY and self._may_be_in_time(state, steps[-1][1])
+                may_be_in_time = vote == NOBODY and self._may_be_in_time(before, state, last)
                 if state.vote not in self._cluster.servers:
                     vote = NOBODY
-                elif may_be_in_time or self._is_real_vote(life, before, line, state, steps[-1][1]):
+                elif may_be_in_time or self._is_real_vote(life, before, line, state, last):
                     vote = state.vote
                     self._real_votes.add((line.server, state.term, vote))
 
@@ -120,9 +121,11 @@ class Elections:
         moment = self._cluster.moment_of(line)
         return self._won_at.get((state.term, state.vote), moment) < moment
 
-    def _may_be_in_time(self, state: State, last_of_term: State) -> bool:
+    def _may_be_in_time(self, before: State | None, state: State, last_of_term: State) -> bool:
         """Whether this is a lawful vote for the winner, which only a clock could show to be late."""
         if self._cluster.is_in_line_order or (state.term, state.vote) not in self._won_at:
+            return False
+        if before is None or before.log != state.log:  # A voter's log stays as it is.
             return False
         winners_log = self.winners_logs[state.term]
         is_up_to_date = winners_log.end_before(state.term) >= state.log.end
