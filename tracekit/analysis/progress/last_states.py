@@ -83,12 +83,7 @@ def _describe_server(trace: Trace, rows: Int64) -> Iterator[Sentence]:
         parts.append(f"snapshot {snapshot}")
     parts.append(f"commit {_last(trace, state, 'raft.commit')}")
     parts.append(f"applied {_last(trace, rows, 'smr.index') or 0}")
-    voters = _last(trace, rows, "raft.voters")
-    outgoing = _last(trace, rows, "raft.voters_outgoing")
-    if outgoing:
-        parts.append(f"voters {' '.join(voters)} jointly with {' '.join(outgoing)}")
-    elif set(voters or ()) != set(trace.processes) and "raft.voters_outgoing" in trace:
-        parts.append(f"voters {' '.join(voters or ['unknown'])}")
+    parts += _describe_voters(trace, rows)
     if trace.named("raft.crash")[rows[-1]]:
         parts.append("stopped")
     yield f"{name}: {', '.join(parts)}.", row
@@ -100,6 +95,19 @@ def _describe_server(trace: Trace, rows: Int64) -> Iterator[Sentence]:
         others = [f"{index} for {voter}" for voter, index in pairs if voter != name]
         if others and len(voters) == len(indexes):
             yield f"{name}'s next index is {listed(others)}.", row
+
+
+def _describe_voters(trace: Trace, rows: Int64) -> Iterator[str]:
+    """Yields the voters that a server has printed, unless they are simply all servers."""
+    if "raft.voters_outgoing" not in trace:  # No server prints its voters.
+        return
+    voters = _last(trace, rows, "raft.voters")
+    if not voters:
+        yield "voters unknown"
+    elif outgoing := _last(trace, rows, "raft.voters_outgoing"):
+        yield f"voters {' '.join(voters)} jointly with {' '.join(outgoing)}"
+    elif set(voters) != set(trace.processes):
+        yield f"voters {' '.join(voters)}"
 
 
 def _describe_log(trace: Trace, state: Int64) -> str:

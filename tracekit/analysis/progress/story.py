@@ -165,7 +165,7 @@ def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
         and other.wait.missing != wait.missing
         and (wait.is_local or not other.wait.is_local)
     }
-    if ONLY_CHANGES in trace.run.other and notes:
+    if ONLY_CHANGES in trace.run.other and wait.notes:
         # Stalled servers print no states, so the time until the last line means nothing.
         summary, _ = notes.pop(0)
     else:

@@ -53,8 +53,10 @@ def find_early_applications(raft: Raft) -> Finding:
         holders = [raft.names[holder] for holder in np.flatnonzero(has_entry[early[case]])]
         configuration = raft.voters.at(applied_at)
         enough = f"{configuration.needed} servers"
-        if configuration.outgoing or len(configuration.voters) < len(raft.names):
-            enough = configuration.needs(raft.names) + " voters"
+        if configuration.outgoing:
+            enough = configuration.needs(raft.names)
+        elif len(configuration.voters) < len(raft.trace.processes):
+            enough = f"{configuration.needs(raft.names)} voters"
         return raft.violation(
             "committed-without-quorum",
             f"{server} applied entry {entry} when only {listed(holders)} had stored it. "

@@ -282,11 +282,11 @@ class Members:
         return answers
 
     def _used_for_pending_entries(self, at: Int64) -> Int64:
-        """The configuration before a leader's latest change, if it commits only entries that it
-        had by then; else -1.
+        """A leader's previous configuration, where it commits only entries from before the change.
 
-        State lines do not say when a change takes effect, and a library may count these entries
-        either way. Both are safe, since the next change commits them under the new voters too.
+        It is -1 elsewhere. State lines do not say when a change takes effect, and a library may
+        count these entries either way. Both are safe, since the next change commits them under the
+        new voters too.
         """
         raft = self.raft
         previous = raft.before(self.used)

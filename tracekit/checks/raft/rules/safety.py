@@ -97,8 +97,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
     candidate_is_behind = has_older_term | is_shorter
 
     # A vote that only a state shows was cast at some earlier time. It counts only if the log is
-    # unchanged and has got nothing in the term of the vote. A server may be created with entries of
-    # the first election's term.
+    # unchanged and has nothing from the term of the vote, except what the server was created with.
     unchanged = (last_term == logs.last_term[votes.at]) & (last_index == logs.last_index[votes.at])
     is_older = (last_term < votes.term) | has_first_log(raft, votes.at)
     is_log_of_vote = grants_request | (unchanged & is_older)
