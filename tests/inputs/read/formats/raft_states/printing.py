@@ -5,6 +5,8 @@ Each step names a server, maybe an event, and the fields that change.
 
 from datetime import datetime, timedelta
 
+from tests.inputs.read.descriptions.support import analyze
+
 NEW = {"term": 0, "role": "follower", "vote": -1, "commit": 0, "snapshot": "0:0", "log": ""}
 STARTS = "0 start / 1 start / 2 start"
 
@@ -61,3 +63,7 @@ def print_script(script):
         else:
             printer.lines.append(step)
     return printer.lines
+
+
+def check(script, options=""):
+    return analyze("\n".join(print_script(script)), options=options)

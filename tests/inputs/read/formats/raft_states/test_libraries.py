@@ -5,6 +5,7 @@ import pytest
 import tracekit
 from tests.inputs.read.descriptions.support import HOLDS, UNKNOWN, VIOLATED, analyze, command
 from tests.inputs.read.formats.raft_states.printing import (
+    check,
     print_script,
     split_by_server,
     write_files,
@@ -27,10 +28,6 @@ FAILED = "--- FAIL: TestRejoin (9.00s)"
 @pytest.fixture(autouse=True)
 def in_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-
-
-def check(script, options=""):
-    return analyze("\n".join(print_script(script)), options=options)
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ import pytest
 
 import tracekit
 from tests.inputs.read.descriptions.support import ERROR, HOLDS, UNKNOWN, VIOLATED, analyze, command
-from tests.inputs.read.formats.raft_states.printing import STARTS, print_script
+from tests.inputs.read.formats.raft_states.printing import STARTS, check, print_script
 
 HEALTHY = (
     f"{STARTS} / 0 term=1 role=candidate vote=0 in=tick / 1 term=1 vote=0 in=Vote / "
@@ -21,10 +21,6 @@ OUTDATED = "2 term=2 role=candidate vote=2 in=tick"
 @pytest.fixture(autouse=True)
 def in_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-
-
-def check(script, options=""):
-    return analyze("\n".join(print_script(script)), options=options)
 
 
 @pytest.mark.sweep(quick=1)
