@@ -28,7 +28,7 @@ from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.run import Run
 
 LISTS = (*REQUIREMENTS, "from", "line", "per")
-FLAGS = ("all", "complete", "join")
+FLAGS = ("all", "complete", "join", "separate_tests")
 DURATIONS = ("budget", "settle", "skew")
 KEYS = (
     *LISTS,

@@ -211,7 +211,7 @@ class RunResult:
             "verdict": str(self.verdict),
             "seconds": round(self.seconds, 6),
             "trace": self.trace.to_json(),
-            "test": self.trace.test and asdict(self.trace.test),
+            "test": self.trace.test and self.trace.test.to_json(),
             "rests_on": list(self.rests_on),
             "rests_on_codes": codes_json(self.rests_on),
             "guesses": [guess.to_json() for guess in guesses_among(self.rests_on)],

@@ -48,7 +48,7 @@ GROUPS = {
         "--rule",
         "--budget",
     ),
-    "Reading the files": ("--line", "--from", "--join", "--order", "--repeats"),
+    "Reading the files": ("--line", "--from", "--join", "--separate-tests", "--order", "--repeats"),
     "What to assume about the run": ("--model", "--causality", "--skew", "--complete", "--settle"),
     "Output": (
         "--report",
@@ -302,6 +302,11 @@ Exit codes:
     ),
 )
 @click.option(
+    "--separate-tests",
+    is_flag=True,
+    help=("Each test in a test runner's output has its own servers, so check it by itself."),
+)
+@click.option(
     "--complete",
     is_flag=True,
     help=(
@@ -451,6 +456,7 @@ def command(
             "--engine": engine not in (None, "local"),
             "--scratch": scratch,
             "--separate": settings["join"] is False,
+            "--separate-tests": settings["separate_tests"],
         }
         logs = log_names(traces, unusable)
         if config.settings(*logs).per or config.settings(*logs).rule:

@@ -37,28 +37,11 @@ ABORT = (
 UNCAUGHT = r"Exception in thread \"|thread '.*' (?:\(\d+\) )?panicked at"
 TRACEBACK = r"Traceback \(most recent call last\)"
 HANG = "test timed out after|all goroutines are asleep"
-DUMP = f"{HANG}|SIGQUIT: quit"
-"""Matches the line above the stacks of all goroutines."""
-CRASH = f"{ABORT}|{UNCAUGHT}|SIGQUIT: quit|^{TRACEBACK}|crashed by signal"
+GO_SIGNAL = r"SIG(?:QUIT: quit|ABRT: abort|SEGV: segmentation|BUS: bus|ILL: illegal|TRAP: trace)"
+GOROUTINE = r"goroutine \d+ [^\[]*\[.*\]:"
+RACE = "WARNING: DATA RACE"
+CRASH = f"{ABORT}|{UNCAUGHT}|{GO_SIGNAL}|{RACE}|^{TRACEBACK}|crashed by signal"
 STOPPED_BY_USER = "KeyboardInterrupt|SystemExit|CancelledError"
-
-# Test runners
-
-PACKAGE_FAILED = r"^FAIL\s+\S+\s+(?:[\d.]+s$|\[\w+ failed\])"
-TEST_FAILED = (
-    r"^\s*--- FAIL: |\bTEST FAIL(?:ED)?\b|^FAIL: |^FAILED \S+::|^test \S+ \.\.\. FAILED"
-    rf"|{PACKAGE_FAILED}"
-)
-TEST_PASSED = r"^\s*(?:--- PASS: |\.\.\. Passed\b|PASS$)|\bTEST PASS(?:ED)?\b"
-ALL_PASSED = r"^PASS$|^ok\s+\S+\s+(?:[\d.]+s|\(cached\))|^test result: ok\.|^=+ \d+ passed in "
-TEST_BEGINS = r"^=== RUN |^Test(?: \(\w+\))?: "
-TEST_REASON = r"^\s+\w+\.go:\d+: "
-PYTEST_REASON = r"^E {3,}(?:assert |[\w.]*(?:Error|Exception|Failed)\b)"
-PYTEST_MARK = r"^(?:FAILED|ERROR)$|\.py(?:::\S+)? (?:FAILED|[.s]*F[.sF]*) +\["
-FAILURE_REPORT = r"^=+ (?:FAILURES|ERRORS) =+$|^(?:FAIL|ERROR): test\w* \("
-"""Matches the line from which pytest or unittest reports the failures."""
-TESTER = rf"{TEST_FAILED}|{TEST_PASSED}|{ALL_PASSED}|^FAIL$|^exit status \d+$"
-"""Matches any part of a verdict."""
 
 # Lines around a stall
 
@@ -69,6 +52,8 @@ FATAL = (
 )
 SOUNDS_BAD = rf"{FAILURE}|\b(?:erro|severe|critical|reject|abort)"
 """Matches the lines whose endless repetition can show that a run is stuck."""
+GO_REMARK = r"^\s+\w+\.go:\d+: "
+"""Matches what a Go test says itself, as opposed to the program."""
 GIVES_REASON = r"(?i)\berr(?:or)?[=:]|exception|caused by"
 TESTER_SHAPE = re.compile(r"(?:TEST )?(?:FAIL|PASS)\b|exit status|$")
 """Matches the shape of a tester's verdict, which is no evidence, and one without words."""

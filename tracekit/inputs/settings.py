@@ -55,6 +55,7 @@ class Settings:
     order: str | None = None
     per: tuple[str, ...] = ()
     rule: tuple[str, ...] = ()
+    separate_tests: bool = False
 
     @property
     def options(self) -> Options:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from itertools import groupby
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Note, Quote, Stall, State
+from tracekit.analysis.summary.model import Part
 from tracekit.base.words import Style, clean, listed, short_id, shorten_within, wrapped
 from tracekit.report.finding import LABEL
 from tracekit.results import Verdict
@@ -16,6 +18,8 @@ LABELS = {State.STUCK: "STUCK", State.SUSPECTED: "MAYBE STUCK", State.NOTED: "PR
 MIN_ROWS = 14
 MAX_NAMED = 5
 MAX_QUOTED = 300
+MAX_COMPARED = 100
+VERDICT = r"--- FAIL|FAIL|ERROR|[_=]+ "
 
 
 def describe_progress(result: RunResult, style: Style, width: int, brief: bool) -> str:
@@ -23,6 +27,8 @@ def describe_progress(result: RunResult, style: Style, width: int, brief: bool) 
     stall = _without_summary(result)
     if stall is None:
         return ""
+    if _is_in_head([one.text for one in stall.quotes if one.role == "tester"], result):
+        stall = replace(stall, quotes=tuple(one for one in stall.quotes if one.role != "tester"))
     is_required = PROGRESS in result
     if brief:
         first, *rest = wrapped(clean(f"{stall.summary} -v shows more."), width - LABEL)
@@ -111,9 +117,21 @@ def describe_logs(result: RunResult, width: int, taken: int | None) -> str:
 
     stall = _without_summary(result)
     quoted = {quote.source for quote in stall.quotes} if stall else set()
+    for failure in result.log_summary.parts.get(Part.TEST, ()):
+        if _is_in_head([line.text for line in (failure, *failure.details)], result):
+            quoted.add(failure.source)
     summary = result.log_summary.where(lambda one: one.source not in quoted)
     rows = None if taken is None else max(SCREEN - taken, MIN_ROWS)
     return "\n".join(lay_out(summary, width, rows))
+
+
+def _is_in_head(failure: list[str], result: RunResult) -> bool:
+    """Whether the result already opens with a failed test's verdict and reason."""
+    test = result.trace.test
+    if test is None or not test.has_failed:
+        return False
+    reasons = (text.removeprefix("E ") for text in failure if not re.match(VERDICT, text))
+    return next(reasons, "")[:MAX_COMPARED] in test.message
 
 
 def _without_summary(result: RunResult) -> Stall | None:

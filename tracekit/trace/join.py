@@ -24,7 +24,7 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_al
 from tracekit.trace.origins.subjects import joint_claims, joint_questions
 from tracekit.trace.provenance.accounts import about_whole_run, joint_accounts
 from tracekit.trace.provenance.guesses import SETTLED, joint_guesses
-from tracekit.trace.run import DECLARED, TEST, Run
+from tracekit.trace.run import DECLARED, SEVERAL_TESTS, TEST, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
 from tracekit.trace.values.long_integers import keep_digits
@@ -499,10 +499,15 @@ def _common_entries(what: str, values: Sequence[tuple[Mapping[str, Any], Trace]]
     keys = dict.fromkeys(key for value, _ in values for key in value)
     if sum(TEST in value for value, _ in values) > 1:  # Such a run is not that of one test.
         del keys[TEST]
-    return {
+    common = {
         key: _common_value(f"{what}.{key}", [(v[key], t) for v, t in values if key in v])
         for key in keys
+        if key != SEVERAL_TESTS
     }
+    # Joined logs cannot be taken apart by their lines, so it only matters that there are tests.
+    if SEVERAL_TESTS in keys:
+        common[SEVERAL_TESTS] = next(v[SEVERAL_TESTS] for v, _ in values if SEVERAL_TESTS in v)
+    return common
 
 
 def _common_value(what: str, values: Sequence[tuple[Any, Trace]]) -> Any:

@@ -22,6 +22,11 @@ EXCERPT = "tracekit.excerpt"
 `tracekit.trace.origins.excerpt`."""
 TEST = "tracekit.test"
 """A key of `Run.other`. It marks the run of a test; see `tracekit.trace.origins.runner_tests`."""
+SEVERAL_TESTS = "tracekit.tests"
+"""A key of `Run.other`. It marks a run whose tests may or may not share their servers; see
+`tracekit.trace.origins.several_tests`."""
+ONE_OF_SEVERAL = "tracekit.one_test"
+"""A key of `Run.other`. It marks one of those tests as a run of its own."""
 
 DESCRIBED = "tracekit.described"
 """A key of `Run.other`. It marks a run of which only the lines that the user has described were

@@ -32,7 +32,7 @@ from tracekit.trace.provenance.guesses import (
     in_every_reading,
 )
 from tracekit.trace.provenance.skip_codes import count_by_code, skip_code
-from tracekit.trace.run import DECLARED, EXCERPT, UNORDERED, Run, about_subjects
+from tracekit.trace.run import DECLARED, EXCERPT, ONE_OF_SEVERAL, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 if TYPE_CHECKING:
@@ -408,8 +408,9 @@ class Trace:
 
     @property
     def run_seq(self) -> NDArray[np.int64]:
-        """The numbers in the events' names. They differ from `seq` only in a part or an excerpt."""
-        column = self.get(RUN_SEQ) if self.outline or EXCERPT in self.run.other else None
+        """The numbers in the events' names. They differ from `seq` only in a piece of a run."""
+        is_piece = self.outline or EXCERPT in self.run.other or ONE_OF_SEVERAL in self.run.other
+        column = self.get(RUN_SEQ) if is_piece else None
         return self.seq if column is None else column.array
 
     def get(self, name: str) -> Column | None:

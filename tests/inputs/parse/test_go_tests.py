@@ -2,7 +2,6 @@
 
 import pyarrow as pa
 import pytest
-
 from tracekit.inputs.parse.go_tests import find_tests
 
 A = "Test (3A): one (reliable network)"

@@ -10,12 +10,13 @@ from functools import cache, partial
 from pathlib import Path
 
 from tracekit.analysis import whole
+from tracekit.analysis.ids.by_test import find_ids_by_test
 from tracekit.analysis.ids.judging import Judge
 from tracekit.analysis.ids.model import IdSummary
 from tracekit.analysis.ids.owners import Owners
 from tracekit.analysis.ids.per import parse_per
 from tracekit.analysis.ids.reading import needs_no_draft, require_per
-from tracekit.analysis.ids.rules import Form, name_rules
+from tracekit.analysis.ids.rules import Form, Rule, name_rules
 from tracekit.analysis.ids.sources import read_journal
 from tracekit.analysis.ids.steps import StepLines
 from tracekit.analysis.ids.stories import Stories
@@ -28,7 +29,7 @@ from tracekit.execution import Execution, trace_as_read
 from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.table_file import without_events
-from tracekit.results import Verdict
+from tracekit.results import CheckResult, Verdict
 from tracekit.trace.trace import Trace, is_converted
 
 MIN_REPEATED = 3
@@ -72,7 +73,14 @@ def check_with_ids(
         summary = whole.summarize(stories.trace, result.trace.digest)
         result = replace(result, trace=summary, execution=of_lines, rests_on=())
 
-    find_lines = cache(partial(StepLines, stories))
+    find_lines = cache(StepLines)
+
+    def decide(rule: Rule, reading: Stories) -> tuple[CheckResult, list[StepLines]]:
+        is_counted = rule.form is Form.AT_MOST_ONCE
+        steps = [find_lines(reading, step, is_counted=is_counted) for step in rule.steps]
+        return Judge(reading, rule, steps, settings, execution.options).decide(), steps
+
+    by_test = find_ids_by_test(stories) if rules and not settings.join else None
     checks = list(result.checks)
     time_notes = (log.cells.time_note for log in stories.journal.logs if log.cells)
     assumptions = list(result.rests_on)
@@ -81,8 +89,10 @@ def check_with_ids(
     for done, (name, rule) in enumerate(rules.items(), 1):
         if progress:
             progress(name, done, len(rules) + 1)
-        steps = [find_lines(step, is_counted=rule.form is Form.AT_MOST_ONCE) for step in rule.steps]
-        check = Judge(stories, rule, steps, settings, execution.options).decide()
+        check, steps = decide(rule, stories)
+        if by_test:
+            apart, _ = decide(rule, by_test.stories)
+            check = apart if settings.separate_tests else by_test.weigh(check, apart)
         checks.append(replace(check, check=name, required=True, position=len(checks)))
         assumptions += check.rests_on
         all_steps += steps

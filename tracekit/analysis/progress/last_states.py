@@ -31,7 +31,8 @@ def add_last_states(stall: Stall | None, trace: Trace) -> Stall | None:
     servers = [np.flatnonzero(trace.process == code) for code in range(len(trace.processes))]
     blocked = [sentence for rows in servers for sentence in _describe_block(trace, rows)]
     states = [sentence for rows in servers for sentence in _describe_server(trace, rows)]
-    if not states or not (test or stall or blocked):
+    has_trouble = test is not None and (test.has_failed or test.is_unfinished)
+    if not states or not (has_trouble or stall or blocked):
         return stall
 
     notes = as_notes([*blocked, *states], trace)
@@ -39,13 +40,15 @@ def add_last_states(stall: Stall | None, trace: Trace) -> Stall | None:
         # The usual advice is about templates, and about logs that go on during a stall.
         advice = "" if stall.is_stuck else UNSEEN_FAULTS
         return replace(stall, notes=(*stall.notes, *notes), advice=advice)
-    outcome = "failed" if test and test.has_failed else "did not finish"
-    summary = f"The test {outcome}, and no rule is known to be broken. The servers ended like this:"
+    finding = "No rule is known to be broken."
+    if test and has_trouble:
+        outcome = "failed" if test.has_failed else "did not finish"
+        finding = f"The test {outcome}, and no rule is known to be broken."
     quotes = stall.quotes if stall else ()
     return Stall(
         state=State.NOTED,
         kind="test-failed",
-        summary=summary,
+        summary=f"{finding} The servers ended like this:",
         event=notes[0].event,
         source=notes[0].source,
         notes=notes,

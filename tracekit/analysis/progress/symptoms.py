@@ -12,12 +12,10 @@ from tracekit.analysis.progress.overdue import TIMES_SLOW
 from tracekit.analysis.progress.story import as_notes, rough_duration
 from tracekit.analysis.stall import Note, Quote, Stall, State
 from tracekit.analysis.summary.panics import MAX_DUMP, find_blocked
-from tracekit.analysis.summary.testers import find_failures
 from tracekit.base.words import count, with_subjects
 from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import MIN_RETRIES, chronology_of
 from tracekit.english.activity import TESTER_FAULT
-from tracekit.english.trouble import TEST_FAILED, TEST_PASSED
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.faults.fault_periods import CONDITIONS
@@ -165,11 +163,15 @@ def find_churn(logs: Logs) -> Stall | None:
 def quote_failed_test(logs: Logs) -> list[Quote]:
     """The lines in which a tester fails the run. They show that the user is looking for a lead."""
     for log in map(logs.named, logs.texts):
+        from tracekit.inputs.parse.runners.headers import FAILS  # A history has no such lines.
+
         if (
             log.text
             and len(log.rows)
-            and (line := log.text.find_last(TEST_FAILED, log.numbers[-1] - NEARBY))
+            and (line := log.text.find_last(FAILS, log.numbers[-1] - NEARBY))
         ):
+            from tracekit.analysis.summary.testers import find_failures
+
             stretch = log.around(line)
             failures = find_failures(stretch.table) if stretch.table else []
             return [quote(stretch, "tester", at) for lines in failures[-1:] for at in lines]
@@ -194,9 +196,11 @@ def quote_silent_servers(logs: Logs) -> list[Quote]:
 
 def has_passed_test(logs: Logs) -> bool:
     """Whether a tester is content with the end of the run."""
+    from tracekit.inputs.parse.runners.headers import PASSES
+
     return any(
         log.text
         and len(log.rows)
-        and log.text.find_last(TEST_PASSED, log.numbers[-1] - LINES_AFTER_PASS)
+        and log.text.find_last(PASSES, log.numbers[-1] - LINES_AFTER_PASS)
         for log in map(logs.named, logs.texts)
     )

@@ -95,7 +95,9 @@ def _without_passed(logs: list[CountedLog]) -> list[CountedLog]:
 def _choose_parts(logs: Sequence[CountedLog]) -> dict[Part, list[Citation]]:
     shapes = _Shapes(logs)
     tests = _merge_equal(one for log in logs for one in log.cite_failed_tests())
-    panics, blocked = shapes.cite_panics()
+    of_tests = {line.source for one in tests for line in one.details}
+    panics = [one for one in shapes.cite_panics() if one.source not in of_tests]
+    blocked = next(filter(None, map(CountedLog.cite_blocked, logs)), [])
     shown = {line.source for one in (*tests, *panics) for line in (one, *one.details)}
 
     gravity = shapes.gravity
@@ -191,16 +193,13 @@ class _Shapes:
                 break
         return (distinct + similar)[:MAX_CITED]
 
-    def cite_panics(self) -> tuple[list[Citation], list[Citation]]:
-        """Quotes some panics, and the blocked goroutines of one dump."""
+    def cite_panics(self) -> list[Citation]:
+        """Quotes some panics."""
         panics = []
-        blocked: list[Citation] = []
         for shape in self._rank_trouble(self.gravity == Gravity.PANIC)[:MAX_PANICS]:
             log, row = self._find_latest(shape)
-            panic, goroutines = log.cite_panic(row)
-            panics.append(self._for_all_logs(panic, shape))
-            blocked = blocked or goroutines
-        return panics, blocked
+            panics.append(self._for_all_logs(log.cite_panic(row), shape))
+        return panics
 
     def _find_latest(self, shape: int) -> tuple[CountedLog, int]:
         """The first log in which a shape goes on about as long as in any, and its row there."""

@@ -17,7 +17,12 @@ from tracekit.analysis.summary.panics import (
     read_stack,
 )
 from tracekit.analysis.summary.tally import Gravity, Tally, column
-from tracekit.analysis.summary.testers import MAX_FAILURES, ends_with_pass, find_failures
+from tracekit.analysis.summary.testers import (
+    MAX_FAILURES,
+    ends_with_pass,
+    find_failures,
+    select_failures,
+)
 from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by
 from tracekit.english import trouble
 from tracekit.inputs.lines.levels import Level
@@ -30,10 +35,11 @@ from tracekit.vocabulary.server import SHUTDOWN_NS
 NEAR_END = 200
 """Shapes are compared by how many of these last entries they have."""
 RECENT = 40
+MAX_DUMPS = 3
+"""The stacks of single panics may follow the dump that matters."""
+HEADING = 3
 MAX_STACK_LINES = 4
 """This many lines that look like the program's own may belong to a panic or a verdict."""
-REASON_WITHIN = 5000
-"""A test's reason is looked for in this many lines before its verdict."""
 
 
 class CountedLog:
@@ -176,26 +182,28 @@ class CountedLog:
         verdicts = self.tally.failed_tests[-MAX_FAILURES:]
         if not len(verdicts):
             return []
-
-        def is_near(numbers: Int64) -> Bool:
-            distances = numbers[:, None] - verdicts
-            return np.asarray(((distances > -REASON_WITHIN) & (distances < MAX_STACK)).any(axis=1))
-
-        table = self.text.select(is_near)
+        table = select_failures(self.text, verdicts)
         return [self._cite_lines(table, lines) for lines in reversed(find_failures(table))]
 
-    def cite_panic(self, row: int) -> tuple[Citation, list[Citation]]:
-        """Quotes a panic with its frames, or with the goroutines that its dump shows blocked."""
+    def cite_panic(self, row: int) -> Citation:
+        """Quotes a panic with its frames."""
         number = int(self.last_lines.numbers[row])
-        is_dump = self.last_lines.take(slice(row, row + 1)).search(trouble.DUMP)[0]
-        stop = number + (MAX_DUMP if is_dump else MAX_STACK)
-        stack = self.text.between(number, stop).whole()
-        if is_dump or not stack:
-            return self.cite(row), find_blocked(stack) if stack else []
+        stack = self.text.between(number, number + MAX_STACK).whole()
+        # The first goroutine of such a dump has only noticed the hang, or got the signal.
+        if not stack or stack.search(f"{trouble.HANG}|SIGQUIT")[0]:
+            return self.cite(row)
         lines = self._cite_lines(stack, read_stack(stack, 0))
-        return replace(
-            self.cite(row), text=lines.text, source=lines.source, details=lines.details
-        ), []
+        return replace(self.cite(row), text=lines.text, source=lines.source, details=lines.details)
+
+    def cite_blocked(self) -> list[Citation]:
+        """Quotes the goroutines that the last dump shows blocked, whatever its heading is."""
+        starts = self.tally.goroutines
+        dumps = np.split(starts, np.flatnonzero(np.diff(starts) > 2 * MAX_STACK) + 1)
+        for dump in (dump for dump in dumps[::-1][:MAX_DUMPS] if len(dump)):
+            stop = min(int(dump[-1]) + MAX_STACK, int(dump[0]) + MAX_DUMP)
+            if blocked := find_blocked(self.text.between(int(dump[0]) - HEADING, stop).whole()):
+                return blocked
+        return []
 
     def _cite_lines(self, table: LineTable, positions: list[int]) -> Citation:
         first, *others = (_cite_line(table, at) for at in positions)

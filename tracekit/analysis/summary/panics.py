@@ -10,7 +10,7 @@ import numpy as np
 
 from tracekit.analysis.summary.model import Citation
 from tracekit.base.arrays import Bool
-from tracekit.english.trouble import DUMP
+from tracekit.english.trouble import GOROUTINE, RACE
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
@@ -44,6 +44,9 @@ def read_stack(table: LineTable, at: int) -> list[int]:
         frames = np.flatnonzero(is_own if is_own.any() else is_frame)[::-1]
         return [at + int(line) for line in (message, *frames[:FRAMES])]
 
+    if RACE in head:
+        return [at + line for line in _read_race(stack)]
+
     lines = [0]
     # Rust and Java's loggers print the message below.
     has_exception = stack.search(r"^[\w.]+(?:Exception|Error)\b")[1:2].any()
@@ -58,17 +61,34 @@ def read_stack(table: LineTable, at: int) -> list[int]:
     return [at + int(line) for line in (*lines, *frames[frames > lines[-1]][:FRAMES])]
 
 
+def _read_race(report: LineTable) -> list[int]:
+    """Returns the heading of a data race, and each of the two accesses with its innermost frame."""
+    frames = np.flatnonzero(_find_own_frames(report))
+    lines = [0]
+    for access in np.flatnonzero(report.search(r" at 0x\w+ by "))[:2].tolist():
+        lines += [access, *frames[frames > access][:1].tolist()]
+    return lines
+
+
 def _find_own_frames(table: LineTable) -> Bool:
     is_creator = np.roll(table.search("created by "), 1)
     return table.search(FRAME) & ~table.search(LIBRARY) & ~is_creator
 
 
 class _Goroutine(NamedTuple):
-    """frame: the position of the innermost frame in the program's own code."""
+    """A goroutine in a dump.
+
+    Attributes
+    ----------
+    frame, outermost: the positions of its first and its last frame in the program's own code.
+    is_test: whether it runs a test, and is not just waiting for other tests.
+    """
 
     state: str
     minutes: int
     frame: int
+    outermost: int
+    is_test: bool
 
 
 def find_blocked(dump: LineTable) -> list[Citation]:
@@ -76,9 +96,11 @@ def find_blocked(dump: LineTable) -> list[Citation]:
 
     The rarest group comes first. If forty wait for a lock at the top of a handler and one waits
     further down, that one most likely holds the lock. Receivers are idle, unless all are asleep.
+    But a test that has not ended is of interest whatever it waits for.
     """
     goroutines = _read_goroutines(dump)
-    are_all_asleep = "asleep" in dump.message(0)
+    tests = [one for one in goroutines if one.is_test and one.state != "running"]
+    are_all_asleep = bool(dump.search("all goroutines are asleep").any())
     # Go prints waiting times from a minute on. Beside those, shorter waits are ordinary.
     if not are_all_asleep and any(one.minutes for one in goroutines):
         goroutines = [one for one in goroutines if one.minutes]
@@ -90,38 +112,58 @@ def find_blocked(dump: LineTable) -> list[Citation]:
     for one in sorted(blocked, key=lambda one: (one.state != "a send", -one.minutes)):
         by_place[one.state, quote_frame(dump, one.frame)].append(one)
     groups = sorted(by_place.values(), key=len)
-    if len(groups) > MAX_BLOCKED:
+    other_tests = [one for one in tests if one not in blocked][:1]
+    room = MAX_BLOCKED - len(other_tests)
+    if len(groups) > room:
         *rare, crowd = groups
         sends_first = sorted(rare, key=lambda group: group[0].state != "a send")
-        groups = sorted([*sends_first[: MAX_BLOCKED - 1], crowd], key=len)
+        groups = sorted([*sends_first[: room - 1], crowd], key=len)
 
-    citations = []
-    for group in groups:
-        state, _, frame = group[0]
-        wait = f"waits for {state}" if state in WAITS else state
-        text = f"{quote_frame(dump, frame)} ({wait})"
-        citations.append(Citation(text, dump.place(frame), count=len(group)))
-    return citations
+    return [_cite_group(dump, group) for group in (*groups, *([one] for one in other_tests))]
+
+
+def _cite_group(dump: LineTable, group: list[_Goroutine]) -> Citation:
+    one = group[0]
+    wait = f"waits for {one.state}" if one.state in WAITS else one.state
+    if one.is_test and len(group) == 1:
+        caller = quote_frame(dump, one.outermost).rpartition("/")[2]
+        wait += (
+            ", in the test" if one.outermost == one.frame else f", called by the test at {caller}"
+        )
+    return Citation(f"{quote_frame(dump, one.frame)} ({wait})", dump.place(one.frame), len(group))
 
 
 def _read_goroutines(dump: LineTable) -> list[_Goroutine]:
-    """Returns the goroutines of the first dump that are in the program's own code."""
-    is_start = dump.search(r"goroutine \d+ [^\[]*\[.*\]:")
+    """Returns the goroutines that are in the program's own code, as they first appear."""
+    is_start = dump.search(GOROUTINE)
     starts = np.flatnonzero(is_start)
-    is_in_first = np.cumsum(dump.search(DUMP)) <= 1
     owner = np.cumsum(is_start) - 1
-    frames = np.flatnonzero(_find_own_frames(dump) & (owner >= 0) & is_in_first)
-    innermost = frames[np.diff(owner[frames], prepend=-1) > 0]
+    frames = np.flatnonzero(_find_own_frames(dump) & (owner >= 0))
+    innermost = frames[np.diff(owner[frames], prepend=-1) > 0].tolist()
+    outermost = frames[np.diff(owner[frames], append=len(starts)) > 0].tolist()
+
+    def find_callers(function: str) -> set[int]:
+        return set(owner[dump.search(rf"{function}\(")].tolist())
+
     # Older versions of Go print the state of a lock for these too.
-    joiners = set(owner[dump.search(r"sync\.\(\*WaitGroup\)\.Wait")].tolist())
+    joiners = find_callers(r"sync\.\(\*WaitGroup\)\.Wait")
+    tests = find_callers(r"testing\.tRunner") - find_callers(r"testing\.\(\*T\)\.(?:Run|Parallel)")
 
     goroutines = []
-    for frame, number in zip(innermost.tolist(), owner[innermost].tolist(), strict=True):
-        status = dump.texts[starts[number]].as_py().rpartition("[")[2]
+    seen = set()
+    for frame, last in zip(innermost, outermost, strict=True):
+        number = int(owner[frame])
+        heading = dump.texts[starts[number]].as_py()
+        name = re.findall(r"goroutine (\d+)", heading)[-1]
+        if name in seen:  # This is a later dump.
+            continue
+        seen.add(name)
+        status = heading.rpartition("[")[2]
         state = "sync.WaitGroup.Wait" if number in joiners else re.split(r"[,\]]", status)[0]
         state = next((what for what, states in WAITS.items() if re.match(states, state)), state)
         minutes = re.search(r"(\d{1,9}) minutes", status)
-        goroutines.append(_Goroutine(state, int(minutes[1]) if minutes else 0, frame))
+        waited = int(minutes[1]) if minutes else 0
+        goroutines.append(_Goroutine(state, waited, frame, last, number in tests))
     return goroutines
 
 

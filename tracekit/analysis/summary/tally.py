@@ -14,6 +14,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.summary.complaints import find_complaints
+from tracekit.analysis.summary.panics import MAX_DUMP
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_stream
@@ -22,6 +23,7 @@ from tracekit.inputs.lines.levels import Level
 from tracekit.inputs.lines.stacks import find_causes
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text
+from tracekit.inputs.parse.runners.headers import FAILS, OF_TESTER
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import matching, numbers_of
 
@@ -58,6 +60,7 @@ class Tally:
         (`first_...`) and of its last root cause (`cause_...`). They are sorted by `number`.
     ending: the last heads, each with the `ending_shapes` of its entry.
     failed_tests: the line numbers of a tester's FAIL lines.
+    goroutines: those of the lines that begin a goroutine's stack.
     """
 
     last_line: int
@@ -65,6 +68,7 @@ class Tally:
     ending: LineTable
     ending_shapes: pa.Array
     failed_tests: Int64
+    goroutines: Int64
 
 
 def count_entries(text: Text, harmless: Int64) -> Tally | None:
@@ -120,8 +124,15 @@ def _count_piece(table: LineTable, harmless: Int64) -> Tally:
         groups=groups.take(order_by(last)),
         ending=table.take(heads[-ENDING:]),
         ending_shapes=shapes.take(group_of[-ENDING:]),
-        failed_tests=testers.numbers[testers.search(trouble.TEST_FAILED)],
+        failed_tests=testers.numbers[testers.search(FAILS)],
+        goroutines=_find_goroutines(table),
     )
+
+
+def _find_goroutines(table: LineTable) -> Int64:
+    shapes = table.shapes
+    lines = table.take(np.flatnonzero(matching(shapes.distinct, "goroutine")[shapes.codes]))
+    return lines.numbers[lines.search(trouble.GOROUTINE)]
 
 
 def find_ends(codes: Int64) -> tuple[Int64, Int64]:
@@ -144,7 +155,7 @@ def _without_levels(heads: LineTable) -> pa.Array:
 def _rate(heads: LineTable, complains: Bool, has_cause: Bool) -> Int64:
     levels = heads.levels
     conditions = {  # The first one that holds counts.
-        Gravity.TESTER: heads.search(f"{trouble.TESTER}|{trouble.TEST_BEGINS}"),
+        Gravity.TESTER: heads.search(OF_TESTER),
         Gravity.PANIC: heads.search(trouble.CRASH),
         Gravity.FATAL: levels == Level.FATAL,
         Gravity.WARNING: levels == Level.WARN,
@@ -170,6 +181,7 @@ def _add(earlier: Tally, later: Tally) -> Tally:
         ending=earlier.ending.followed_by(later.ending).take(slice(-ENDING, None)),
         ending_shapes=pa.concat_arrays([earlier.ending_shapes, later.ending_shapes])[-ENDING:],
         failed_tests=concat(earlier.failed_tests, later.failed_tests)[-ENDING:],
+        goroutines=concat(earlier.goroutines, later.goroutines)[-MAX_DUMP:],
     )
 
 

@@ -16,6 +16,7 @@ to reverse each verdict that it could affect. A verdict also becomes UNKNOWN if:
 - it is a pass, and a line that was not understood could be an event that the check reads;
 - the *mapping*, which says what a log's lines mean, has an open question that concerns it;
 - it is a violation whose lines may have been misread by a *draft*, a mapping that tracekit guessed;
+- it is a violation that needs the events of several tests, which may each have their own servers;
 - the input is an *excerpt*, cut from a run to show one violation, and this is any other verdict.
 
 Each `Doubt` can only move a verdict to UNKNOWN, never to HOLDS or VIOLATED. So a needless doubt
@@ -58,7 +59,7 @@ from tracekit.trace.provenance.guesses import (
     Guess,
     guesses_among,
 )
-from tracekit.trace.run import NOT_READ_BACK, ONLY_CHANGES, SUBJECTS
+from tracekit.trace.run import NOT_READ_BACK, ONLY_CHANGES, SEVERAL_TESTS, SUBJECTS
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 from tracekit.vocabulary.near_misses import misspellings
 
@@ -93,6 +94,10 @@ def weigh(
     named: the checks that the user has named in full.
     """
     trace = execution.trace
+    if SEVERAL_TESTS in trace.run.other:
+        from tracekit.analysis.verdicts.single_tests import judge_single_tests
+
+        results, judge = judge_single_tests(results, execution, judge)
     results = [_without_misreadings(result, execution, judge) for result in results]
     if OUTCOME_WORD in trace.whole:
         from tracekit.analysis.verdicts.readings import without_presumed_outcomes

@@ -20,7 +20,7 @@ from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.rows.table import without_extensions
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
-from tracekit.trace.run import TEST, UNLINKED
+from tracekit.trace.run import SEVERAL_TESTS, TEST, UNLINKED
 from tracekit.trace.trace import Trace
 
 Origins = dict[Trace, tuple[str, ...]]
@@ -204,7 +204,9 @@ def _is_beside(files: Sequence[str], run: Origins, runs: Sequence[Origins]) -> b
 
 
 def _without_events(log: Trace, model: Trace) -> Trace:
-    marks = {key: value for key, value in model.run.other.items() if key != TEST}
+    marks = {
+        key: value for key, value in model.run.other.items() if key not in (TEST, SEVERAL_TESTS)
+    }
     run = replace(log.run, claims=(), other=marks)
     doubts = doubts_of_near_misses(log) if _run_number(log) == _run_number(model) else ()
     return replace(log.select(slice(0)), columns={}, run=run, inferred=doubts, kept=None)

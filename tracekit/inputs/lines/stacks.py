@@ -16,6 +16,8 @@ _GO_FRAME = r"^\s+\S+\.(?:go|s):\d+(?: \+0x|$)"
 _IN_STACK = (
     rf'{_GO_FRAME}|^\s*(?:$|Caused by:)|^\s+(?:at \S|File "|\.\.\. \d+ )|^goroutine \d+ [^\[]*\['
     r"|^(?:During handling of|The above exception|\[signal |stack backtrace:|note: run with `RUST)"
+    r"|^PC=0x\w+ m=|^(?:r\w{1,5}|[cfg]s|lr|sp|pc|fault) +0x[0-9a-f]+$|^={18}$"
+    r"|^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x\w+ by |^Goroutine \d+ .* created at:$"
 )
 _TESTERS_LINE = r"^\s+(?:\w+\.go:\d+: |--- |\.\.\. Passed)"
 

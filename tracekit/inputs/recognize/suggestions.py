@@ -16,7 +16,7 @@ from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import HEAD, is_binary, read_start
 from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
-from tracekit.inputs.parse.runner_headers import strip_headers
+from tracekit.inputs.parse.runners.headers import read_header
 from tracekit.inputs.parse.times.finding import TIMESTAMP
 from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.drafts.guesses import is_named, looks_like_raft
@@ -179,8 +179,7 @@ class LogShapes:
             return bool(_STAMP.match(line)) and not line.startswith("\t")
         # Stack traces and compilers' messages are indented, or go on in a line that is.
         is_in_block = any(text[:1].isspace() for text in self.lines[position : position + 2])
-        _, headers = strip_headers(line.encode())
-        return not is_in_block and not headers
+        return not is_in_block and not read_header(line)
 
     def as_table(self) -> str:
         """Returns a mapping that lists every shape without a meaning."""

@@ -1,6 +1,6 @@
-"""Reads the output of ``go test`` with a mapping that has ``tests = true``, as drafts do.
+"""Reads a test runner's output with a mapping, or as the log of a known server.
 
-It stays one run, in which each test is a cluster of its own.
+It stays one run. With ``tests = true``, which drafts set, each test is a cluster of its own.
 """
 
 from __future__ import annotations
@@ -10,20 +10,23 @@ from functools import partial
 from pathlib import Path
 
 import numpy as np
+import pyarrow as pa
 
 from tracekit.base.arrays import Int64, order_by
-from tracekit.inputs.open.text import read_text
-from tracekit.inputs.parse.go_tests import find_tests
+from tracekit.inputs.open.text import head_of, read_text
 from tracekit.inputs.parse.lines import lines_by_number, with_line_feeds
+from tracekit.inputs.parse.runners.output import RunnerOutput
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.runs.counters import COUNTERS
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
+from tracekit.inputs.read.descriptions.runs.logged_tests import LoggedTests
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.trace.origins.runner_tests import mark_test, merge_tests
+from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.trace import Trace
 
 
@@ -32,18 +35,34 @@ def read_tests(path: Path, mapping: MappingFile) -> Trace:
     data = read_text(path, mapping.layout.encoding, keep_escapes=mapping.layout.keeps_escapes)
     trace = read_with(path, mapping, data)
     texts = lines_by_number(data)
-    tests = find_tests(texts)
+    tests = RunnerOutput(texts).tests
     line = trace.get("line")
     if not tests or line is None:
         return trace
 
-    numbers = np.arange(1, len(texts) + 1)
-    log = DescribedLog(path.name, numbers, texts, Values.absent(len(texts)), ChunkScope())
+    log = _as_log(path, texts)
     events = _as_events(trace, line.array - 1)
-    runs = np.searchsorted([test.last_line for test in tests], numbers)
+    runs = np.searchsorted([test.last_line for test in tests], log.numbers)
     read_some = partial(_read_some, path, mapping, data, events.rows)
     doubts = LateLines(log, events, runs).doubt(events, read_some)
     return mark_test(replace(trace, inferred=(*trace.inferred, *doubts)), merge_tests(tests))
+
+
+def with_tests(trace: Trace, path: Path) -> Trace:
+    """Marks a run with its tests, if they are announced and its reader has taken no notice of them."""
+    line = trace.get("line")
+    if line is None or not RunnerOutput(lines_by_number(head_of(path))).announces_tests:
+        return trace
+    log = _as_log(path, lines_by_number(read_text(path)))
+    events = _as_events(trace, np.maximum(line.array - 1, 0))
+    tests = LoggedTests(log)
+    tests.find_several(events, np.zeros(len(log), np.int64), is_declared=False)
+    return in_every_reading(partial(tests.mark, number=0, events=events), trace)
+
+
+def _as_log(path: Path, texts: pa.Array) -> DescribedLog:
+    numbers = np.arange(1, len(texts) + 1)
+    return DescribedLog(path.name, numbers, texts, Values.absent(len(texts)), ChunkScope())
 
 
 def _as_events(trace: Trace, rows: Int64) -> Events:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 MISFITS = ("TK201", "TK204", "TK210")
 """The errors of a reader that was given another program's log."""
+SIGN_OF_TESTS = rb"=== RUN |\.py::|\) \.\.\. |[Rr]unning |STANDARD_"
 Reading = Callable[[], list[Trace]]
 
 
@@ -49,7 +51,8 @@ def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:
 
         return [read_tests(log, mapping)]
     if not mapping.lines:
-        return [read_with(log, mapping)]
+        trace = read_with(log, mapping)
+        return _with_tests([trace], log) if mapping.drafted else [trace]
     from tracekit.inputs.read.descriptions.reader import read_described
 
     return read_described(log, mapping)
@@ -61,7 +64,8 @@ def read_known(log: Path, format: Format) -> list[Trace]:
     A plugin's reader may open its file by name, and may keep no account.
     """
     if is_built_in(format):
-        return format.read(log)
+        traces = format.read(log)
+        return _with_tests(traces, log) if any(trace.run.system for trace in traces) else traces
     if isinstance(log, MemoryPath) and log.is_file():
         import tempfile
 
@@ -80,6 +84,15 @@ def read_known(log: Path, format: Format) -> list[Trace]:
     return [
         Ledger(log.name, format.name, read_text(log)).close(traces[0], Clues(by_likeness=False))
     ]
+
+
+def _with_tests(traces: list[Trace], log: Path) -> list[Trace]:
+    """A library's log may be the output of its tests. Other logs do not pay for the imports."""
+    if len(traces) != 1 or not re.search(SIGN_OF_TESTS, head_of(log)):
+        return traces
+    from tracekit.inputs.whole.mapped_tests import with_tests
+
+    return [with_tests(traces[0], log)]
 
 
 def try_each(readings: Sequence[Reading]) -> list[list[Trace] | TracekitError]:

@@ -36,7 +36,7 @@ from tracekit.trace.files.output import same_file
 from tracekit.trace.origins.runner_tests import marked_test
 from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED
 from tracekit.trace.provenance.fingerprints import take_fingerprint
-from tracekit.trace.run import EXCERPT, UNLINKED
+from tracekit.trace.run import EXCERPT, SEVERAL_TESTS, UNLINKED
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -465,7 +465,19 @@ def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, 
     except TracekitError as error:
         inputs.errors[files[0] if files else ""] = error
     else:
-        inputs.runs[replace(run, inferred=(*run.inferred, *guesses)) if guesses else run] = files
+        run = replace(run, inferred=(*run.inferred, *guesses)) if guesses else run
+        inputs.runs |= dict.fromkeys(_declare_tests(run, config.settings(*files)), files)
+
+
+def _declare_tests(run: Trace, settings: Settings) -> list[Trace]:
+    """Applies what the user says about the servers of a run's tests."""
+    if SEVERAL_TESTS not in run.run.other:
+        return [run]
+    from tracekit.trace.origins.several_tests import as_one_test, split_into_tests
+
+    if settings.separate_tests:
+        return split_into_tests(run)
+    return [as_one_test(run) if settings.join else run]
 
 
 def _files_of(logs: Origins) -> tuple[str, ...]:

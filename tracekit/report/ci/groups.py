@@ -155,7 +155,7 @@ def _find_reason(run: CheckedRun, message: str | None) -> _Reason:
     title = ""
     if run.status is Status.ACCEPTED:
         title = f"known violations of {listed(sorted(run.accepted))}"
-    elif result.trace.test and result.trace.test.verdict is None:
+    elif result.trace.test and result.trace.test.is_unfinished:
         return _Reason(Status.MAYBE_STUCK, "the test did not finish", ())
     elif result.stall:
         title = REMARKS.get(result.stall.kind, "")
@@ -259,7 +259,7 @@ def name_runs(runs: Sequence[CheckedRun]) -> list[str]:
         words = [name] if len(uses) > 1 else []
         if uses[name] > 1:
             trace = run.result.trace
-            words += re.findall(r"#\d+$", trace.path) or [Path(trace.path).name]
+            words += re.findall(r"#[\d.]+$", trace.path) or [Path(trace.path).name]
             words += [trace.test.name] if trace.test else []
         distinct.append(clean(" ".join(words).strip() or name))
     return distinct

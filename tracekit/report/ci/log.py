@@ -25,7 +25,7 @@ from tracekit.report.terminal import (
     without_guessed_stall,
 )
 from tracekit.results import CheckResult
-from tracekit.trace.origins.runner_tests import PASSED, name_with_verdict
+from tracekit.trace.origins.runner_tests import name_with_verdict
 from tracekit.trace.run import PROGRESS
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     Known violations are only named, so that new ones stand out.
     """
     run = _as_shown(run, verbose)
-    number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
+    number = "".join(re.findall(r"#[\d.]+$", run.result.trace.path)) if "#" not in run.name else ""
     if _takes_one_line(run, among) and not verbose:
         remarks = caveats(run.result)
         warning = warn_of_stall(run.result)
@@ -85,8 +85,8 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
 
 def _takes_one_line(run: CheckedRun, among: int) -> bool:
     test = run.result.trace.test
-    has_passed = test is not None and test.verdict == PASSED
-    return has_passed and run.status is Status.HOLDS and 1 < among <= FEW_RUNS
+    is_healthy = test is not None and not (test.has_failed or test.is_unfinished)
+    return is_healthy and run.status is Status.HOLDS and 1 < among <= FEW_RUNS
 
 
 def _as_shown(run: CheckedRun, verbose: bool) -> CheckedRun:

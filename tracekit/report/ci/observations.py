@@ -19,10 +19,10 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.words import clean
-from tracekit.english import trouble
 from tracekit.inputs.lines.files import LogFiles, as_quoted, with_node_logs
 from tracekit.inputs.lines.table import LineTable
-from tracekit.inputs.parse.go_tests import LINES
+from tracekit.inputs.parse.runners import headers
+from tracekit.inputs.parse.runners.reasons import GO_MESSAGE
 from tracekit.report.ci.groups import Observation, RunGroup, find_test_failure, group_runs
 from tracekit.report.ci.outcome import CheckedRun, Status
 from tracekit.trace.trace import Trace
@@ -31,9 +31,11 @@ MIN_FAILING = 2
 MIN_HEALTHY = 5
 FEW_SHAPES = 20
 """For up to this many shapes, searching for their words is faster than shaping every line."""
-OF_TESTER = f"{trouble.TESTER}|{trouble.TEST_BEGINS}|{trouble.PYTEST_MARK}"
+OF_TESTER = rf"{headers.OF_TESTER}|^(?:FAILED|ERROR)$|\.py(?:::\S+)? (?:FAILED|[.s]*F[.sF]*) +\["
 """That only failed tests say FAIL is no news."""
-MESSAGE = f"{trouble.TEST_REASON}|{trouble.PYTEST_REASON}"
+MESSAGE = rf"{GO_MESSAGE}|^E {{3,}}(?:assert |[\w.]*(?:Error|Exception|Failed)\b)"
+FAILURE_REPORT = r"^=+ (?:FAILURES|ERRORS) =+$|" + headers.any_of(["unittest fails"])
+"""Matches the line from which pytest or unittest reports the failures."""
 MAX_SAMPLED = 20
 """This many healthy runs show which of a test's messages are routine."""
 
@@ -70,7 +72,7 @@ def group_by_lines(runs: Sequence[CheckedRun], traces: Sequence[Trace | None]) -
 def _may_hide_reason(run: CheckedRun) -> bool:
     """Whether a run's test failed, and its result may quote a line that does not say why."""
     test = run.result.trace.test
-    has_crashed = test is not None and re.match(LINES["crash"], test.message)
+    has_crashed = test is not None and re.match(headers.SORTS["crash"], test.message)
     if run.status is Status.VIOLATED or has_crashed:
         return False
     return bool(find_test_failure(run.result))
@@ -143,7 +145,7 @@ def _find_shapes(trace: Trace | None, wanted: Set[str] = frozenset()) -> set[str
         elif wanted:
             is_kept = np.ones(len(table), np.bool_)
         else:
-            is_in_report = np.logical_or.accumulate(table.search(trouble.FAILURE_REPORT))
+            is_in_report = np.logical_or.accumulate(table.search(FAILURE_REPORT))
             is_kept = ~table.search(OF_TESTER) & ~is_in_report
         kept = table.take(np.flatnonzero(is_kept))
         pieces.append(kept.shapes.labels if kept else [])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import asdict, replace
+from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count
@@ -20,9 +21,10 @@ class RunnerTest:
 
     Attributes
     ----------
-    verdict: `PASSED`, `FAILED`, or None if the output ends before the test does.
+    verdict: `PASSED`, `FAILED`, or None if the output does not say.
     message: why it failed, in the tester's words. It may be empty.
     first_line, last_line: the lines of the output that it covers, counted from 1.
+    is_unfinished: whether a runner has begun it, and neither it nor its package has ended.
     """
 
     name: str
@@ -30,16 +32,21 @@ class RunnerTest:
     message: str
     first_line: int
     last_line: int
+    is_unfinished: bool = False
 
     @property
     def has_failed(self) -> bool:
         """Whether the runner says that the test failed."""
         return self.verdict == FAILED
 
+    def to_json(self) -> dict[str, Any]:
+        """Returns the test's part of the JSON contract."""
+        return {name: value for name, value in asdict(self).items() if name != "is_unfinished"}
+
 
 def merge_tests(tests: Sequence[RunnerTest]) -> RunnerTest:
     """Returns consecutive tests as one, named after the first with the worst verdict."""
-    worst = min(tests, key=lambda test: (FAILED, None, PASSED).index(test.verdict))
+    worst = max(tests, key=lambda test: (test.has_failed, test.is_unfinished, not test.verdict))
     name = worst.name
     if len(tests) > 1:
         name += f" (with {count(len(tests) - 1, 'other test')})"
@@ -56,18 +63,26 @@ def mark_test(trace: Trace, test: RunnerTest) -> Trace:
 
 def marked_test(run: Run) -> RunnerTest | None:
     """Returns the test that a run is marked with. A malformed mark is ignored."""
-    match run.other.get(TEST):
+    return parse_test(run.other.get(TEST))
+
+
+def parse_test(plain: object) -> RunnerTest | None:
+    """Returns the test that a stored mark stands for, unless that is malformed."""
+    match plain:
         case {
             "name": str(name),
             "verdict": "passed" | "failed" | None as verdict,
             "message": str(message),
             "first_line": int(first_line),
             "last_line": int(last_line),
+            **others,
         }:
-            return RunnerTest(name, verdict, message, first_line, last_line)
+            is_unfinished = bool(others.get("is_unfinished", verdict is None))
+            return RunnerTest(name, verdict, message, first_line, last_line, is_unfinished)
     return None
 
 
 def name_with_verdict(test: RunnerTest) -> str:
     """Returns a phrase such as ``TestRejoin2B passed``."""
-    return clean(f"{test.name} {test.verdict or 'did not finish'}")
+    verdict = "did not finish" if test.is_unfinished else test.verdict
+    return clean(f"{test.name} {verdict}" if verdict else test.name)

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, ClassVar, Protocol, Self, TypeVar
 
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Code, Statement
+from tracekit.base.statements import Assumed, Code, Statement
 
 ANY_FIELD = "*"
 """In place of a field's name: it could be any field, so it concerns every check."""
@@ -27,6 +27,7 @@ run compare."""
 DRAFT = "draft"
 """The fact of a drafted guess that holds its mapping. It is not plain data, so it is not stored."""
 READ_WHOLE = "analyze the log without --max-memory or --follow"
+ONE_AT_A_TIME = "run one test at a time, or save each test's output in a separate file"
 SETTLED = "settles_order"
 """The fact of a guess that changes or questions the order in which a log was read."""
 
@@ -160,6 +161,15 @@ class Guess(Statement):
                 for other in self.alternatives
             ],
         }
+
+
+def guess_shared_servers(evidence: str, separate: str = "--separate-tests") -> Guess:
+    """Returns the guess that the tests in a log are about one system.
+
+    separate: the step that checks each test by itself.
+    """
+    other = Alternative("each test has its own", evidence, separate, reverses=(VIOLATION,))
+    return Guess(Assumed.READER, "the tests share their servers", "assumed", "--join", [other])
 
 
 def guesses_among(statements: Iterable[str]) -> list[Guess]:

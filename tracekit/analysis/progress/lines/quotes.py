@@ -20,8 +20,8 @@ from tracekit.base.locations import parse_place
 from tracekit.english.trouble import (
     ERROR_SHAPE,
     FAILURE_SHAPE,
+    GO_REMARK,
     NEGATIVE_SHAPE,
-    TEST_REASON,
     TESTER_SHAPE,
 )
 
@@ -85,7 +85,7 @@ class Tally:
         self.healthy = start if healthy is None else min(healthy, start)
         groups = stretch.groups
         size = int(groups.max(initial=-1)) + 1
-        is_wanted = is_wanted & ~stretch.search(f"{TEST_REASON}|{STACK_FRAME}|{STATE_LINE}")
+        is_wanted = is_wanted & ~stretch.search(f"{GO_REMARK}|{STACK_FRAME}|{STATE_LINE}")
         at = start + np.flatnonzero(is_wanted[start:])
         self.before = np.bincount(groups[: self.healthy], minlength=size)
         self.after = np.bincount(groups[at], minlength=size)

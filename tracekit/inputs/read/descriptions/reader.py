@@ -40,8 +40,8 @@ from tracekit.inputs.read.descriptions.matching.records import RecordMatcher
 from tracekit.inputs.read.descriptions.opening import open_lines, open_rows
 from tracekit.inputs.read.descriptions.operations.empty_cells import EmptyCells
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
+from tracekit.inputs.read.descriptions.runs.logged_tests import LoggedTests
 from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
-from tracekit.inputs.read.descriptions.runs.runner_output import RunnerOutput
 from tracekit.inputs.read.descriptions.times import find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
@@ -123,11 +123,11 @@ def _read(
         return empty_cells.fill_results(translator.translate(filled), filled)
 
     events = translate(batches)
-    output = RunnerOutput(log)
+    tests = LoggedTests(log)
     if not (description.has(NEW_RUN) or mapping.layout.is_joined):
         counts_lines = COUNTER in description.references
         if starts is None:
-            starts = output.split(events, counts_lines=counts_lines)
+            starts = tests.split(events, counts_lines=counts_lines)
         reread = partial(reread, starts=starts)
         if len(starts):
             fields.runs = np.searchsorted(starts, log.numbers, "right")
@@ -143,6 +143,10 @@ def _read(
     announcements = find_announcements(fields, batches, leftovers.near_misses)
     late_lines = LateLines(log, events, fields.runs)
     events_by_run = dict(split_runs(late_lines.remove_certain(events), fields.runs, near_rows))
+    if not mapping.layout.is_joined:
+        tests.find_several(
+            late_lines.remove_certain(events), fields.runs, is_declared=description.has(NEW_RUN)
+        )
     for number, own in events_by_run.items():
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
         guesses.made += tails.offer(partial(_read_longer, reread, number, mapping))
@@ -171,11 +175,12 @@ def _read(
         new_guesses = partial(Guesses, mapping, partial(_read_one, reread, number), log.scope)
         build = partial(_rebuild, trace, path, translator, new_guesses)
         doubts = (
-            *output.guess(late_lines.remove(own), build),
+            *tests.guesses,
             *late_lines.doubt(own, build),
             *empty_cells.doubt(own, build),
         )
-        finished.append(output.mark(replace(trace, inferred=(*trace.inferred, *doubts)), own))
+        doubted = replace(trace, inferred=(*trace.inferred, *doubts))
+        finished.append(tests.mark(doubted, number, own))
     return finished
 
 

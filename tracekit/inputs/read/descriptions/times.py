@@ -27,6 +27,9 @@ from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.records.roles import list_times, names_own_time, unit_of
 from tracekit.trace.columns import matching
 
+PROGRESS_MARKS = r"^[.FEsx]+\d{4}-"
+"""Matches a time behind the letter that pytest or unittest prints for the test before."""
+
 
 def find_line_times(
     columns: Columns,
@@ -53,6 +56,8 @@ def find_line_times(
         if not len(written.distinct) or (parsed := parse_times(written, unit, zone)) is None:
             continue
         unread = rows[(written.present & ~parsed.ns.present)[rows]]
+        if len(unread) and matching(log.texts_at(unread), PROGRESS_MARKS).all():
+            return parse_times(written.map(lambda time: time.lstrip(".FEsx")), unit, zone)
         if len(unread):
             summary = "the line's time is invalid, or is not spelled like the others"
             raise log.misfit(

@@ -28,7 +28,7 @@ from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.documents import arrays_in
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import offsets_of
-from tracekit.inputs.parse.runner_headers import announces_test, strip_headers
+from tracekit.inputs.parse.runners.headers import announces_test, strip_headers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Rejects

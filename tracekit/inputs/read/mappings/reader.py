@@ -16,7 +16,7 @@ import pyarrow as pa
 from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
-from tracekit.inputs.parse.runner_headers import Header, strip_headers
+from tracekit.inputs.parse.runners.headers import Header, strip_headers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import USED, Ledger
 from tracekit.inputs.read.accounts.rejects import Rejects

@@ -29,6 +29,8 @@ MAX_COMPARED = 32
 class Start(IntEnum):
     """What a test's events say about its servers, weakest sign first."""
 
+    UNSHOWN = auto()
+    """They have no terms or indexes, or none that tell."""
     SAME = auto()
     UNCLEAR = auto()
     REPEATS = auto()
@@ -54,9 +56,8 @@ def judge_starts(
             if len(before) and len(now):
                 pairs[name] = (_from_lowest(before) if origin else before), now
 
-        start = Start.SAME
-        if pairs and not _goes_on(pairs):
-            start = max(_judge(name, *pair, has_restarts) for name, pair in pairs.items())
+        signs = (_judge(name, *pair, has_restarts) for name, pair in pairs.items())
+        start = Start.SAME if _goes_on(pairs) else max(signs, default=Start.UNSHOWN)
         if start is Start.ANEW:
             origin = number
         starts.append(start)
@@ -100,7 +101,7 @@ def _judge(name: str, before: Counter, now: Counter, has_restarts: bool) -> Star
     elif name == STORED:
         clashes |= now.leads & (now.value <= reached)
     if not (clashes | repeats).any():
-        return Start.SAME
+        return Start.UNSHOWN
 
     is_back = clashes | repeats | (now.value <= 1)
     servers = len(unique(now.server))

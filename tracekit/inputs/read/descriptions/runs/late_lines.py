@@ -48,6 +48,11 @@ class LateLines:
         if TERM in self._counters:
             self._is_straggler[self._find_stragglers(self._counters[TERM])] = True
 
+    @property
+    def may_be_late(self) -> Bool:
+        """Which rows may be those of the run before. Beside a straggler, any may be."""
+        return self._is_late | isin(self._runs, self._runs[self._is_straggler])
+
     def doubt(self, events: Events, build: Callable[[Events], Trace]) -> list[Guess]:
         """Returns a guess if a run may have lines of the one before."""
         is_late = self._is_late[events.rows]

@@ -13,11 +13,15 @@ The checksums tell this from a server that failed to save term 5, whose disk wou
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import pairwise
 
+import numpy as np
+
+from tracekit.inputs.parse.runners.output import RunnerOutput
 from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Configuration, Line, State
 from tracekit.trace.origins.runner_tests import RunnerTest
 
@@ -111,6 +115,25 @@ class Cluster:
         self.lives.append(life)
         self.running[line.server] = life
         return life
+
+
+def find_divided_tests(lines: Iterable[Line], output: RunnerOutput) -> list[int]:
+    """Returns the tests whose subtests have their own servers, since most start anew in several.
+
+    A single server that does so may have lost its state.
+    """
+    starts = [one for one in lines if one.event == "start" and one.state and _is_new(one.state)]
+    if not starts or not output.tests:
+        return []
+    owners = output.find_owners(np.array([line.number - 1 for line in starts]))
+    cases: dict[int, dict[int, set[int]]] = defaultdict(lambda: defaultdict(set))
+    for line, test, case in zip(starts, owners.test.tolist(), owners.case.tolist(), strict=True):
+        cases[test][line.server].add(case)
+    return [
+        test
+        for test, by_server in cases.items()
+        if 2 * sum(len(own) > 1 for own in by_server.values()) > len(by_server)
+    ]
 
 
 def find_clusters(lines: Iterable[Line], tests: Sequence[RunnerTest]) -> list[Cluster]:

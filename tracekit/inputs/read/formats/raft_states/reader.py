@@ -12,8 +12,8 @@ import pyarrow as pa
 
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
-from tracekit.inputs.parse.go_tests import find_tests
 from tracekit.inputs.parse.lines import lines_by_number
+from tracekit.inputs.parse.runners.output import RunnerOutput
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format, wrong_format
@@ -29,9 +29,10 @@ from tracekit.inputs.read.formats.raft_states.lives import (
     Cluster,
     drop_undone_steps,
     find_clusters,
+    find_divided_tests,
 )
 from tracekit.trace.columns import matching
-from tracekit.trace.origins.runner_tests import RunnerTest, mark_test, merge_tests
+from tracekit.trace.origins.runner_tests import PASSED, RunnerTest, mark_test, merge_tests
 from tracekit.trace.run import ONLY_CHANGES, Run
 from tracekit.trace.trace import TORN, Trace
 
@@ -66,7 +67,8 @@ def read(path: Path) -> list[Trace]:
             found = next(iter(ledger.counts), first_line(data))
             raise wrong_format(path, NAME, found, f"lines such as  {EXAMPLE}")
         account, set_aside = ledger.settle(Clues(by_likeness=False))
-        tests = find_tests(texts)
+        output = RunnerOutput(texts)
+        tests = output.split_tests(find_divided_tests(lines, output))
         clusters = find_clusters(lines, tests)
 
         traces = []
@@ -132,7 +134,8 @@ def _find_own_test(
         name = test.name if may_be_neighbor else cluster.name or test.name
         return replace(test, name=name, first_line=first)
     last = max(life.lines[-1].number for life in cluster.lives)
-    return RunnerTest(cluster.name, None, "", first, last) if cluster.name else None
+    verdict = PASSED if own and all(test.verdict == PASSED for test in own) else None
+    return RunnerTest(cluster.name, verdict, "", first, last) if cluster.name else None
 
 
 FORMAT = Format(

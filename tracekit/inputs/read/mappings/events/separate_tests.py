@@ -19,18 +19,18 @@ import pyarrow as pa
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
-from tracekit.inputs.parse.runner_headers import Header, RunnerPosition
+from tracekit.inputs.parse.runners.headers import Header
+from tracekit.inputs.parse.runners.position import RunnerPosition
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import ONE_AT_A_TIME, VIOLATION, Alternative, Guess
 
 INSTANCES = {"smr": "smr.machine", "lock": "lock.name", "commit": "commit.txn"}
 """By domain, the field that names an instance. Raft has `CLUSTER` for this."""
 CLUSTER = "raft.cluster"
 BEFORE_TESTS = "setup"
-ONE_AT_A_TIME = "run one test at a time, or save each test's output in a separate file"
 
 
 @immutable

@@ -1,83 +1,10 @@
-"""Reads the lines with which test runners announce a test.
-
-It also tells which test each other line belongs to.
-
-The runners are go test, the tester of MIT 6.824, pytest, cargo test, Maven's Surefire and Gradle.
-"""
+"""Tells which test is running, from one header to the next."""
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field
-from functools import cache
-from typing import NamedTuple
 
-END = r"[ \t]*(?=\r?$)"
-HEADERS = {
-    "go": rf"=== RUN +(\S+){END}",
-    "go resumes": rf"=== CONT +(\S+){END}",
-    "go ends": rf" *--- (?:PASS|FAIL|SKIP): (\S+) \([\d.]+s\){END}",
-    "course": rf"Test \(\d[A-D]?\): (.+)\.\.\.{END}",
-    "course step": rf"Test: (.+)\.\.\.{END}",
-    "course ends": rf" +\.\.\. (Passed)(?: --.*)?{END}",
-    "pytest": rf"[\w./\\-]+\.py::([\w:]+(?:\[[^\]\n]*\])?)(?: |{END})",
-    "pytest report": rf"_+ ((?:\w+\.)?test\w*(?:\[.*\])?) _+{END}",
-    "cargo begins": rf"running ([2-9]|\d\d+) tests{END}",
-    "cargo begins alone": rf"running (1) test{END}",
-    "cargo ends": rf"test ([\w:]+) \.\.\. (?:ok|FAILED|ignored.*){END}",
-    "cargo": r"test ([\w:]+) \.\.\. ",
-    "cargo report": rf"---- ([\w:]+) stdout ----{END}",
-    "maven": rf"(?:\[INFO\] )?Running ((?:\w+\.)*(?:[A-Z]\w*(?:Tests?|TestCase|IT)|Test[A-Z]\w*)){END}",
-    "gradle": rf"([\w.$]+ > .+) STANDARD_(?:OUT|ERROR){END}",
-    "other": rf"(=== (?:PAUSE|NAME) .*|PASS(?:ED)?|FAIL(?:ED)?|(?:ok|FAIL) *\t\S+\t.*|-+ Captured \w+ \w+ -+){END}",
-}
-"""By sort, a pattern for the start of a line. pytest and cargo print a test's first output on the
-same line."""
-ENDINGS = ("go ends", "course ends", "cargo ends", "other")
-
-
-class Header(NamedTuple):
-    """A line of a test runner. `sort` is a key of `HEADERS`."""
-
-    line: int
-    sort: str
-    name: str
-
-
-@cache
-def _any_header() -> re.Pattern[bytes]:
-    # A literal first character makes the search several times as fast as ``^`` does.
-    return re.compile(rf"(?m)\n(?:{'|'.join(HEADERS.values())})".encode())
-
-
-def strip_headers(data: bytes) -> tuple[bytes, list[Header]]:
-    """Returns a text without what test runners wrote, and the runners' lines.
-
-    The text keeps its line numbers.
-    """
-    lines = data if b"\n" in data else data.replace(b"\r", b"\n")
-    text = b"\n" + lines
-    sorts = list(HEADERS)
-    headers: list[Header] = []
-    kept = []
-    line = 0
-    done = 0
-    for match in _any_header().finditer(text):
-        assert match.lastindex is not None, "each pattern has one group"
-        kept.append(text[done : match.start() + 1])
-        line += kept[-1].count(b"\n")
-        done = match.end()
-        headers.append(
-            Header(
-                line, sorts[match.lastindex - 1], match[match.lastindex].decode(errors="replace")
-            )
-        )
-    return (b"".join([*kept, text[done:]])[1:] if headers else data), headers
-
-
-def announces_test(headers: list[Header]) -> bool:
-    """Whether some of these lines begin a test."""
-    return any(header.sort not in ENDINGS for header in headers)
+from tracekit.inputs.parse.runners.headers import BEGINNINGS, Header
 
 
 @dataclass
@@ -113,7 +40,7 @@ class RunnerPosition:
         """Takes in the next header."""
         sort = header.sort
         name = header.name
-        if sort.startswith("go"):
+        if sort in ("go", "go resumes", "go ends"):
             self._advance_go(sort, name)
         elif sort.startswith("course"):
             self._advance_course(sort)
@@ -122,11 +49,11 @@ class RunnerPosition:
             self._begin("parallel tests")
             self.in_cargo = True
             self.is_mixed = sort == "cargo begins"
-        elif sort == "cargo" and not self.in_cargo:
+        elif sort == "unittest" or (sort == "cargo" and not self.in_cargo):
             self.step = name
         elif sort == "gradle":  # It repeats the header whenever the stream or the test changes.
             self.test = name
-        elif sort not in ENDINGS:
+        elif sort in BEGINNINGS:
             self._begin(name)
 
     def _begin(self, name: str) -> None:

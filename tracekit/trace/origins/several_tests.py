@@ -1,0 +1,127 @@
+"""Which test each event belongs to, if one run has several tests that may share their servers.
+
+The run stores this by line number, so that it can still be taken apart after a conversion.
+"""
+
+from __future__ import annotations
+
+from dataclasses import asdict, replace
+from functools import partial
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.trace.columns import Column
+from tracekit.trace.origins.runner_tests import RunnerTest, mark_test, marked_test, parse_test
+from tracekit.trace.provenance.guesses import in_every_reading
+from tracekit.trace.run import ONE_OF_SEVERAL, SEVERAL_TESTS, Run
+from tracekit.trace.trace import RUN_SEQ, Trace
+
+
+@immutable
+class SeveralTests:
+    """The tests of a run, and the stretches of lines in which they write.
+
+    Attributes
+    ----------
+    parents: a number for each test. The subtests of one test have the same.
+    starts, owners: the first line of each stretch, and the position of its test.
+    is_unclear: for each stretch, whether some of its lines may be another test's.
+    """
+
+    tests: tuple[RunnerTest, ...]
+    parents: Int64
+    starts: Int64
+    owners: Int64
+    is_unclear: Bool
+
+    def find_stretches(self, trace: Trace) -> Int64:
+        """Returns the stretch of each event."""
+        lines = trace.get("line")
+        assert lines is not None, "see `can_separate`"
+        return np.maximum(np.searchsorted(self.starts, lines.array, "right") - 1, 0)
+
+    def stored_in(self, trace: Trace) -> Trace:
+        """Returns a trace that is marked with these tests."""
+        stretches = np.column_stack([self.starts, self.owners, self.is_unclear])
+        plain = {
+            "tests": [asdict(test) for test in self.tests],
+            "parents": self.parents.tolist(),
+            "stretches": stretches.tolist(),
+        }
+        return _with_marks(trace, {**trace.run.other, SEVERAL_TESTS: plain})
+
+
+def marked_tests(run: Run) -> SeveralTests | None:
+    """Returns the tests that a run is marked with. A malformed mark is ignored."""
+    try:
+        plain = run.other[SEVERAL_TESTS]
+        tests = tuple(filter(None, map(parse_test, plain["tests"])))
+        parents = np.array(plain["parents"], np.int64).reshape(len(tests))
+        starts, owners, is_unclear = np.array(plain["stretches"], np.int64).reshape(-1, 3).T
+    except (KeyError, TypeError, ValueError, OverflowError):
+        return None
+    is_valid = len(owners) and owners.min() >= 0 and owners.max() < len(tests)
+    return SeveralTests(tests, parents, starts, owners, is_unclear > 0) if is_valid else None
+
+
+def can_separate(trace: Trace) -> bool:
+    """Whether all events are in memory, and are lines of the one log that announces the tests."""
+    source = trace.get("source")
+    has_one_log = source is None or len(unique(source.array)) < 2
+    return trace.outline is None and "line" in trace and has_one_log
+
+
+def take_events(trace: Trace, rows: Int64) -> Trace:
+    """Returns some events as a run of their own, in which they keep their names."""
+    part = trace.select(rows)
+    order = order_by(part.process, part.seq)
+    seq = np.empty(len(part), np.int64)
+    seq[order] = np.arange(len(part)) - np.searchsorted(part.process[order], part.process[order])
+    part = replace(part, seq=seq, columns={**part.columns, RUN_SEQ: Column(part.run_seq)})
+    if "vclock" not in part:  # The other tests' servers must not count toward a majority.
+        codes, process = np.unique(part.process, return_inverse=True)
+        names = tuple(part.processes[code] for code in codes.tolist())
+        components = int(np.count_nonzero(codes < part.components))
+        part = replace(
+            part, processes=names, components=components, process=process.astype(np.int32)
+        )
+    return _with_marks(part, {**part.run.other, ONE_OF_SEVERAL: True})
+
+
+def split_into_tests(trace: Trace) -> list[Trace]:
+    """Returns a run for each test that has events, or else the run itself."""
+    several = marked_tests(trace.run)
+    if several is None or not can_separate(trace):
+        return [trace]
+    owners = unique(several.owners[several.find_stretches(trace)]).tolist()
+    tests = [several.tests[owner] for owner in owners]
+    whole = marked_test(trace.run)
+    if whole and whole.has_failed and not any(test.has_failed for test in tests):
+        # A failure without events is shown with the last test that has some.
+        tests[-1] = replace(whole, first_line=tests[-1].first_line)
+
+    runs = []
+    stem = f"{trace.path}." if "#" in (trace.path or "") else f"{trace.path}#"
+    for number, (owner, test) in enumerate(zip(owners, tests, strict=True), 1):
+        run = in_every_reading(partial(_take_test, several, owner), trace)
+        runs.append(replace(mark_test(run, test), path=f"{stem}{number}"))
+    return runs
+
+
+def _take_test(several: SeveralTests, owner: int, trace: Trace) -> Trace:
+    stretches = several.find_stretches(trace)
+    is_own = several.owners[stretches] == owner
+    run = take_events(trace, np.flatnonzero(is_own))
+    return run if several.is_unclear[stretches[is_own]].any() else as_one_test(run)
+
+
+def as_one_test(trace: Trace) -> Trace:
+    """Returns a run whose tests are known to share their servers."""
+    marks = {key: mark for key, mark in trace.run.other.items() if key != SEVERAL_TESTS}
+    return _with_marks(trace, marks)
+
+
+def _with_marks(trace: Trace, marks: dict[str, object]) -> Trace:
+    return replace(trace, run=replace(trace.run, other=marks))
