@@ -26,7 +26,8 @@ SEVERAL_TESTS = "tracekit.tests"
 """A key of `Run.other`. It marks a run whose tests may or may not share their servers; see
 `tracekit.trace.origins.several_tests`."""
 ONE_OF_SEVERAL = "tracekit.one_test"
-"""A key of `Run.other`. It marks one of those tests as a run of its own."""
+"""A key of `Run.other`. It marks one of those tests, whose events have their names in the whole
+run."""
 
 DESCRIBED = "tracekit.described"
 """A key of `Run.other`. It marks a run of which only the lines that the user has described were

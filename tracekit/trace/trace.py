@@ -356,6 +356,8 @@ class Trace:
     files: the files that it was read from, and those that were skipped beside them.
     fingerprints: what those files were like when it was read.
     outline: set if the trace is a part of a larger run.
+    link_anew: set if it has several tests whose lines were linked together. It applies a change to
+        the unlinked lines, and links the result.
     """
 
     processes: tuple[str, ...]
@@ -378,6 +380,9 @@ class Trace:
     files: tuple[Path, ...] = field(default=(), kw_only=True)
     fingerprints: tuple[Fingerprint, ...] = field(default=(), kw_only=True)
     outline: Outline | None = field(default=None, kw_only=True)
+    link_anew: Callable[[Callable[[Trace], Trace]], Trace] | None = field(
+        default=None, kw_only=True, repr=False
+    )
 
     def __post_init__(self) -> None:
         for array in (self.process, self.seq, self.kind):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from functools import cached_property
 
@@ -183,7 +184,11 @@ class CountedLog:
         if not len(verdicts):
             return []
         table = select_failures(self.text, verdicts)
-        return [self._cite_lines(table, lines) for lines in reversed(find_failures(table))]
+        failures = [self._cite_lines(table, lines) for lines in reversed(find_failures(table))]
+        # pytest's title of a failure has only the name, amid a row of underscores.
+        return [
+            replace(one, text=re.sub(r"^_+ (.*) _+$", r"FAILED \1", one.text)) for one in failures
+        ]
 
     def cite_panic(self, row: int) -> Citation:
         """Quotes a panic with its frames."""

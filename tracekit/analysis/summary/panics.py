@@ -28,6 +28,7 @@ FRAMES = 2
 MAX_STACK = 200
 MAX_DUMP = 500_000
 MAX_BLOCKED = 5
+MAX_PATH = 64
 WAITS = {"a send": "chan send", "a lock": r"semacquire|sync\.(?:RW)?Mutex"}
 """What a goroutine should never wait long for, with the states that Go prints for it."""
 
@@ -168,5 +169,8 @@ def _read_goroutines(dump: LineTable) -> list[_Goroutine]:
 
 
 def quote_frame(table: LineTable, at: int) -> str:
-    """Returns a line's message, without the offsets that Go adds to a frame."""
-    return re.sub(r"(\.go:\d+) \+0x\w+(?: fp=.*)?$", r"\1", table.message(at))
+    """Returns a line's message, without the offsets and the long path of a frame of Go."""
+    message = re.sub(r"(\.go:\d+) \+0x\w+(?: fp=.*)?$", r"\1", table.message(at))
+    if len(message) > MAX_PATH and re.fullmatch(r"\S+\.go:\d+", message):
+        return "/".join(["…", *message.split("/")[-2:]])
+    return message

@@ -22,14 +22,15 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.analysis.verdicts.doubts import Judge, ambiguity, withdraw
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Bool, isin, unique
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.origins.several_tests import (
     SeveralTests,
     can_separate,
     marked_tests,
-    take_events,
+    take_stretches,
+    with_names_from,
 )
 from tracekit.trace.provenance.guesses import ONE_AT_A_TIME, Guess, guess_shared_servers
 from tracekit.trace.trace import Trace
@@ -46,7 +47,18 @@ def judge_single_tests(
     def judge_apart(other: Execution, only: Collection[str] | None) -> list[CheckResult]:
         return _keep_own_violations(judge(other, only), several, other, judge)
 
+    if can_separate(execution.trace) and not several.is_unclear.all():
+        results = list(map(_suggest_separating, results))
     return _keep_own_violations(results, several, execution, judge), judge_apart
+
+
+def _suggest_separating(result: CheckResult) -> CheckResult:
+    """Ids that several tests use can leave a check undecided."""
+    if result.verdict is not Verdict.UNKNOWN or not result.required:
+        return result
+    return replace(
+        result, tried=(*result.tried, "--separate-tests, if each test has its own servers")
+    )
 
 
 def _keep_own_violations(
@@ -80,26 +92,31 @@ def _find_violated(
     """Yields the results of single tests that violate some of the checks."""
     trace = execution.trace
 
-    def try_events(rows: Int64, only: Collection[str]) -> list[CheckResult]:
-        results = judge(Execution(take_events(trace, rows), execution.options), only)
-        return [one for one in results if one.check in only and one.verdict is Verdict.VIOLATED]
+    def try_stretches(is_kept: Bool, only: Collection[str]) -> list[CheckResult]:
+        part = with_names_from(trace, take_stretches(trace, several, is_kept))
+        results = judge(Execution(part, execution.options), only)
+        return [one for one in results if one.check in only and _is_violated_in(trace, one)]
 
-    stretches = several.find_stretches(trace)
-    owners = several.owners[stretches]
-    clear_rows = np.flatnonzero(~several.is_unclear[stretches])
-    for family in _group(clear_rows, several.parents[owners]):
-        members = _group(family, owners)
-        of_family = try_events(family, checks)
+    is_tried = isin(np.arange(len(several.starts)), several.find_stretches(trace))
+    is_tried &= ~several.is_unclear
+    parents = several.parents[several.owners]
+    for parent in unique(parents[is_tried]):
+        is_in_family = is_tried & (parents == parent)
+        of_family = try_stretches(is_in_family, checks)
+        members = unique(several.owners[is_in_family])
         if len(members) == 1:
             yield from of_family
         elif of_family:
+            violated = {result.check for result in of_family}
             for member in members:
-                yield from try_events(member, {result.check for result in of_family})
+                yield from try_stretches(is_tried & (several.owners == member), violated)
 
 
-def _group(rows: Int64, keys: Int64) -> list[Int64]:
-    rows = rows[order_by(keys[rows])]
-    return np.split(rows, np.flatnonzero(np.diff(keys[rows])) + 1) if len(rows) else []
+def _is_violated_in(whole: Trace, result: CheckResult) -> bool:
+    """Linking may give a single test other processes, whose events the report could not show."""
+    events = (event for violation in result.violations for event in violation.events)
+    is_known = all(whole.find(event.event) is not None for event in events)
+    return result.verdict is Verdict.VIOLATED and is_known
 
 
 def _merge(whole: CheckResult, parts: Sequence[CheckResult], most: int) -> CheckResult:

@@ -16,9 +16,11 @@ _GO_FRAME = r"^\s+\S+\.(?:go|s):\d+(?: \+0x|$)"
 _IN_STACK = (
     rf'{_GO_FRAME}|^\s*(?:$|Caused by:)|^\s+(?:at \S|File "|\.\.\. \d+ )|^goroutine \d+ [^\[]*\['
     r"|^(?:During handling of|The above exception|\[signal |stack backtrace:|note: run with `RUST)"
-    r"|^PC=0x\w+ m=|^(?:r\w{1,5}|[cfg]s|lr|sp|pc|fault) +0x[0-9a-f]+$|^={18}$"
+    r"|^PC=0x\w+ m=|^(?:r\w{1,5}|[cfg]s|lr|sp|pc|fault) +0x[0-9a-f]+$|^={18}$|^> {3}"
     r"|^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x\w+ by |^Goroutine \d+ .* created at:$"
 )
+_ABOVE_SOURCE = r"^_[_ ]* .* _+$|^\w+ = |^E |^\S+\.py:\d+: "
+"""Matches the lines below which pytest lists a test's source code."""
 _TESTERS_LINE = r"^\s+(?:\w+\.go:\d+: |--- |\.\.\. Passed)"
 
 
@@ -47,7 +49,7 @@ def _find_continuations(lines: pa.Array) -> Bool:
     unclear = np.flatnonzero((is_indented | ends_traceback) & ~continues & ~is_traceback)
     above = margin[unclear]
     may_continue = (continues | is_traceback | ends_traceback)[above]
-    may_continue |= matching(lines.take(above), STAMPED)
+    may_continue |= matching(lines.take(above), f"{STAMPED}|{_ABOVE_SOURCE}")
     continues[unclear] = may_continue & ~matching(lines.take(unclear), f"{STAMPED}|{_TESTERS_LINE}")
     return continues
 

@@ -495,6 +495,16 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     complete = settings.complete and all(config.settings(file).complete for file in files)
     ordered = [config.settings(*own).declare_order(log) for log, own in logs.items()]
     run = join_aligned(ordered, is_asked=is_asked, by_time=settings.order == "times")
+    finished = _finish(run, settings, complete)
+    if UNLINKED in run.run.other and SEVERAL_TESTS in run.run.other:
+        return replace(finished, link_anew=partial(_finish, run, settings, complete))
+    return finished
+
+
+def _finish(
+    run: Trace, settings: Settings, complete: bool, change: Callable[[Trace], Trace] | None = None
+) -> Trace:
+    run = change(run) if change else run
     if UNLINKED in run.run.other:
         from tracekit.inputs.assemble.linking import finish_run
 

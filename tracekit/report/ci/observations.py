@@ -21,7 +21,7 @@ import numpy as np
 from tracekit.base.words import clean
 from tracekit.inputs.lines.files import LogFiles, as_quoted, with_node_logs
 from tracekit.inputs.lines.table import LineTable
-from tracekit.inputs.parse.runners import headers
+from tracekit.inputs.parse.runners.headers import FAILURE_REPORT, OF_TESTER, SORTS
 from tracekit.inputs.parse.runners.reasons import GO_MESSAGE
 from tracekit.report.ci.groups import Observation, RunGroup, find_test_failure, group_runs
 from tracekit.report.ci.outcome import CheckedRun, Status
@@ -31,11 +31,7 @@ MIN_FAILING = 2
 MIN_HEALTHY = 5
 FEW_SHAPES = 20
 """For up to this many shapes, searching for their words is faster than shaping every line."""
-OF_TESTER = rf"{headers.OF_TESTER}|^(?:FAILED|ERROR)$|\.py(?:::\S+)? (?:FAILED|[.s]*F[.sF]*) +\["
-"""That only failed tests say FAIL is no news."""
 MESSAGE = rf"{GO_MESSAGE}|^E {{3,}}(?:assert |[\w.]*(?:Error|Exception|Failed)\b)"
-FAILURE_REPORT = r"^=+ (?:FAILURES|ERRORS) =+$|" + headers.any_of(["unittest fails"])
-"""Matches the line from which pytest or unittest reports the failures."""
 MAX_SAMPLED = 20
 """This many healthy runs show which of a test's messages are routine."""
 
@@ -72,7 +68,7 @@ def group_by_lines(runs: Sequence[CheckedRun], traces: Sequence[Trace | None]) -
 def _may_hide_reason(run: CheckedRun) -> bool:
     """Whether a run's test failed, and its result may quote a line that does not say why."""
     test = run.result.trace.test
-    has_crashed = test is not None and re.match(headers.SORTS["crash"], test.message)
+    has_crashed = test is not None and re.match(SORTS["crash"], test.message)
     if run.status is Status.VIOLATED or has_crashed:
         return False
     return bool(find_test_failure(run.result))
@@ -144,7 +140,7 @@ def _find_shapes(trace: Trace | None, wanted: Set[str] = frozenset()) -> set[str
             is_kept = table.search("|".join(max(shape.split(), key=len) for shape in wanted))
         elif wanted:
             is_kept = np.ones(len(table), np.bool_)
-        else:
+        else:  # That only failed tests say FAIL is no news.
             is_in_report = np.logical_or.accumulate(table.search(FAILURE_REPORT))
             is_kept = ~table.search(OF_TESTER) & ~is_in_report
         kept = table.take(np.flatnonzero(is_kept))

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 from dataclasses import asdict, replace
 from functools import partial
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, order_by, unique
 from tracekit.base.immutable import immutable
@@ -17,6 +19,8 @@ from tracekit.trace.origins.runner_tests import RunnerTest, mark_test, marked_te
 from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.run import ONE_OF_SEVERAL, SEVERAL_TESTS, Run
 from tracekit.trace.trace import RUN_SEQ, Trace
+
+LINE_BITS = 40
 
 
 @immutable
@@ -38,9 +42,7 @@ class SeveralTests:
 
     def find_stretches(self, trace: Trace) -> Int64:
         """Returns the stretch of each event."""
-        lines = trace.get("line")
-        assert lines is not None, "see `can_separate`"
-        return np.maximum(np.searchsorted(self.starts, lines.array, "right") - 1, 0)
+        return np.maximum(np.searchsorted(self.starts, _get_lines(trace), "right") - 1, 0)
 
     def stored_in(self, trace: Trace) -> Trace:
         """Returns a trace that is marked with these tests."""
@@ -70,16 +72,21 @@ def can_separate(trace: Trace) -> bool:
     """Whether all events are in memory, and are lines of the one log that announces the tests."""
     source = trace.get("source")
     has_one_log = source is None or len(unique(source.array)) < 2
-    return trace.outline is None and "line" in trace and has_one_log
+    # Linking pairs messages and joins a snapshot's lines across tests, which cannot be undone.
+    is_linked = trace.run.is_described and ("message" in trace or "snapshot.id" in trace)
+    can_unlink = trace.link_anew is not None or not is_linked
+    return trace.outline is None and "line" in trace and has_one_log and can_unlink
 
 
-def take_events(trace: Trace, rows: Int64) -> Trace:
-    """Returns some events as a run of their own, in which they keep their names."""
-    part = trace.select(rows)
-    order = order_by(part.process, part.seq)
-    seq = np.empty(len(part), np.int64)
-    seq[order] = np.arange(len(part)) - np.searchsorted(part.process[order], part.process[order])
-    part = replace(part, seq=seq, columns={**part.columns, RUN_SEQ: Column(part.run_seq)})
+def take_stretches(trace: Trace, several: SeveralTests, is_kept: Bool) -> Trace:
+    """Returns the run that a log with only some of the stretches would give."""
+    select = partial(in_every_reading, partial(_select, several, is_kept))
+    return trace.link_anew(select) if trace.link_anew else select(trace)
+
+
+def _select(several: SeveralTests, is_kept: Bool, trace: Trace) -> Trace:
+    part = trace.select(is_kept[several.find_stretches(trace)])
+    part = replace(part, seq=_count_within(part.process, part.seq))
     if "vclock" not in part:  # The other tests' servers must not count toward a majority.
         codes, process = np.unique(part.process, return_inverse=True)
         names = tuple(part.processes[code] for code in codes.tolist())
@@ -87,7 +94,34 @@ def take_events(trace: Trace, rows: Int64) -> Trace:
         part = replace(
             part, processes=names, components=components, process=process.astype(np.int32)
         )
+    return as_one_test(part)
+
+
+def _count_within(groups: NDArray[Any], ranks: Int64) -> Int64:
+    """Numbers the members of each group from 0, by their ranks."""
+    order = order_by(groups, ranks)
+    numbers = np.empty(len(order), np.int64)
+    numbers[order] = np.arange(len(order)) - np.searchsorted(groups[order], groups[order])
+    return numbers
+
+
+def with_names_from(whole: Trace, part: Trace) -> Trace:
+    """Gives each event of a part the name that the event of its line has in the whole run."""
+    codes = np.array([whole.process_code(name) for name in part.processes], np.int64)
+    places = codes[part.process] << LINE_BITS | _get_lines(part)
+    known = whole.process.astype(np.int64) << LINE_BITS | _get_lines(whole)
+    order = order_by(known, whole.seq)
+    # One line may give several events.
+    positions = np.searchsorted(known[order], places) + _count_within(places, part.seq)
+    numbers = whole.run_seq[order[np.minimum(positions, len(order) - 1)]]
+    part = replace(part, columns={**part.columns, RUN_SEQ: Column(numbers)})
     return _with_marks(part, {**part.run.other, ONE_OF_SEVERAL: True})
+
+
+def _get_lines(trace: Trace) -> Int64:
+    lines = trace.get("line")
+    assert lines is not None, "see `can_separate`"
+    return lines.array.astype(np.int64)
 
 
 def split_into_tests(trace: Trace) -> list[Trace]:
@@ -95,7 +129,7 @@ def split_into_tests(trace: Trace) -> list[Trace]:
     several = marked_tests(trace.run)
     if several is None or not can_separate(trace):
         return [trace]
-    owners = unique(several.owners[several.find_stretches(trace)]).tolist()
+    owners = unique(several.owners).tolist()
     tests = [several.tests[owner] for owner in owners]
     whole = marked_test(trace.run)
     if whole and whole.has_failed and not any(test.has_failed for test in tests):
@@ -105,22 +139,18 @@ def split_into_tests(trace: Trace) -> list[Trace]:
     runs = []
     stem = f"{trace.path}." if "#" in (trace.path or "") else f"{trace.path}#"
     for number, (owner, test) in enumerate(zip(owners, tests, strict=True), 1):
-        run = in_every_reading(partial(_take_test, several, owner), trace)
+        is_own = several.owners == owner
+        run = take_stretches(trace, several, is_own)
+        if several.is_unclear[is_own].any():
+            run = several.stored_in(run)
         runs.append(replace(mark_test(run, test), path=f"{stem}{number}"))
     return runs
-
-
-def _take_test(several: SeveralTests, owner: int, trace: Trace) -> Trace:
-    stretches = several.find_stretches(trace)
-    is_own = several.owners[stretches] == owner
-    run = take_events(trace, np.flatnonzero(is_own))
-    return run if several.is_unclear[stretches[is_own]].any() else as_one_test(run)
 
 
 def as_one_test(trace: Trace) -> Trace:
     """Returns a run whose tests are known to share their servers."""
     marks = {key: mark for key, mark in trace.run.other.items() if key != SEVERAL_TESTS}
-    return _with_marks(trace, marks)
+    return _with_marks(replace(trace, link_anew=None), marks)
 
 
 def _with_marks(trace: Trace, marks: dict[str, object]) -> Trace:

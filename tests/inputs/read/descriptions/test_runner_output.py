@@ -82,8 +82,10 @@ X1, Y1, X2 = map(all_do, ("applies x 1", "applies y 1", "applies x 2"))
         (f"{all_do('follows 5')} | {all_do('follows 5')} / S2 stands 1", 1, VIOLATED),
         (f"{X1} | S0 applies x 2 / S1 applies x 2 / S2 applies y 1", 1, VIOLATED),
         (f"{X1} / S0 applies x 2 | S1 applies y 2 / S2 applies y 2", 1, VIOLATED),
-        ("ann puts 1 | ann gets nil", 1, VIOLATED),
-        ("S0 leads 1 / ann puts 1 | S0 leads 1 / ann gets nil", 1, VIOLATED),
+        ("S0 leads 5 / ann puts 1 | S0 leads 5 / ann gets nil", 1, VIOLATED),
+        # Nothing shows that the store is the same.
+        ("ann puts 1 | ann gets nil", 1, UNKNOWN),
+        ("S0 leads 1 / ann puts 1 | S0 leads 1 / ann gets nil", 1, UNKNOWN),
         ("S0 leads 1 / S1 leads 2 | S2 leads 2", 1, UNKNOWN),
         # A late line accuses nobody, and excuses nobody.
         ("S0 leads 1 / S0 leads 1 | S0 leads 1 / S1 stands 1 / S1 leads 1", 2, HOLDS),

@@ -65,7 +65,10 @@ def shows_work(trace: Trace) -> Bool:
 
 def find_panic(stretch: Stretch, trace: Trace) -> Panic | None:
     """The first panic after which its process does not get back to work."""
+    from tracekit.inputs.parse.runners.headers import FAILURE_REPORT
+
     is_panic = stretch.search(ANY_PANIC) & (stretch.rows < 0)
+    is_panic &= ~np.logical_or.accumulate(stretch.search(FAILURE_REPORT))  # The runner caught it.
     if trace.run.system:
         is_panic &= ~stretch.search(ENDS_SESSION)
     if stretch.table is None or not is_panic.any():

@@ -39,6 +39,7 @@ JEPSEN_OPERATION = (
     r"|^(?:\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s"
 )
 LEVEL = r"(?i)trace|debug|info|notice|warn|warning|error|fatal|critical"
+RUNNER = r"=== RUN |--- FAIL: |FAIL\t|=+ test session starts|Ran \d+ tests? in "
 OTLP_JSON = rb'\{\s*"resource_?(?i:logs|spans|metrics|profiles)"'
 OTLP_PROTOBUF = rb"(?s)(?:[\x00-\x09]...)?\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12]"
 """These match the start of one of OpenTelemetry's export requests."""
@@ -150,6 +151,11 @@ def _is_added_time(matches: Sequence[re.Match[str]]) -> bool:
     return has_nanoseconds or _mostly(rf"{OWN_TIME}|^\{{", matches)
 
 
+def _is_runner_output(matches: Sequence[re.Match[str]]) -> bool:
+    """A test runner puts no time before its own lines, so another program has added them."""
+    return any(re.match(RUNNER, _rest(match)) for match in matches)
+
+
 def _are_times_of_operations(matches: Sequence[re.Match[str]]) -> bool:
     """Small integers may be the numbers of the lines."""
     if all(re.fullmatch(r"\d{1,9}", match["time"]) for match in matches):
@@ -207,6 +213,12 @@ WRAPPERS = (
         r"^(?P<time>\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:\d\d)) ",
         _is_added_time,
     ),
+    Wrapper(
+        "the time added by CI",
+        rf"^\[?(?P<time>{ISO})\]?(?: |$)",
+        _is_runner_output,
+    ),
+    Wrapper("the time added by CI", r"^(?P<time>\d\d:\d\d:\d\d)(?:  ?|$)", _is_runner_output),
     Wrapper(
         "the time",
         r"^\[? *(?P<time>(?:\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?"

@@ -53,10 +53,12 @@ REMARKS = {
     "pytest error": rf"_+ ERROR (?:at \w+ of|collecting) (.+) _+{END}",
     "pytest fails": r"(?:\[gw\d+\] (?:\[ *\d+%\] )?)?(?:FAILED|ERROR) [\w./\\-]+\.py::(.+?)(?: - .*| *)$",
     "pytest ends": rf"(?:=+ )?({PYTEST_COUNT}(?:, \d+ [\w ]+)*) in [\d.]+ ?s",
+    "pytest timeout": rf"\++ (Timeout) \++{END}",
     "unittest fails": rf"(?:FAIL|ERROR): ({UNITTEST})",
     "unittest ends": r"Ran (\d+) tests? in [\d.]+s",
     "crash": r"(?:[\d/:. ]+ )?((?:panic|fatal error|apply error|SIG[A-Z]{3,4}): .+)",
     "frame": r"[\w./-]+\.(Test\w+)\(0x",
+    "gotestsum": r"(DONE) \d+ (?:runs, \d+ )?tests?\b.* in [\dm.]+s",
     "exits": rf"(exit status \d+|signal: \w+){END}",
 }
 """Like `HEADERS`, for the lines that only tell how tests end. A mapping may still read them."""
@@ -68,7 +70,7 @@ BEGINNINGS = (
 )  # fmt: skip
 ENDINGS = (
     "go ends", "package ends", "course ends", "pytest error", "pytest fails", "pytest ends",
-    "unittest fails", "unittest ends",
+    "pytest timeout", "unittest fails", "unittest ends",
 )  # fmt: skip
 
 
@@ -86,22 +88,30 @@ BANNER = any_of(BANNERS)
 BOUNDARY = any_of((*BEGINNINGS, *ENDINGS))
 """Matches a line with which a test begins or ends. A log without one is not a runner's output."""
 ANY_SORT = any_of(SORTS)
+FAILURE_REPORT = at_start("=+ (?:FAILURES|ERRORS) =+$", SORTS["unittest fails"])
+"""Matches the line from which pytest or unittest reports the failures."""
 
 # These tell where a log is worth reading, and take in testers that have no more than a verdict.
-FAILS = r"\bTEST FAIL(?:ED)?\b|" + at_start(
+FAILS = rf"\bTEST FAIL(?:ED)?\b|{FAILURE_REPORT}|" + at_start(
     r"\s*--- FAIL: |FAIL: |FAIL\s+\S+\s+(?:[\d.]+s$|\[\w+ failed\])|test \S+ \.\.\. FAILED",
-    r"(?:=+ )?\d+ (?:failed|(?:\w+, \d+ )*errors?)\b.* in [\d.]+ ?s|=+ (?:FAILURES|ERRORS) =",
+    r"(?:=+ )?\d+ (?:failed|(?:\w+, \d+ )*errors?)\b.* in [\d.]+ ?s",
     SORTS["pytest fails"],
-    SORTS["unittest fails"],
+    SORTS["pytest timeout"],
 )
 PASSES = r"\bTEST PASS(?:ED)?\b|" + at_start(r"\s*(?:--- PASS: |\.\.\. Passed\b|PASS$)")
 ALL_PASS = at_start(
     r"PASS$|ok\s+\S+\s+(?:[\d.]+s|\(cached\))|test result: ok\.",
     r"(?:=+ )?\d+ passed(?:, \d+ [sdxw]\w+)* in [\d.]+ ?s",
 )
-OF_TESTER = "|".join(
-    [FAILS, PASSES, ALL_PASS, at_start(r"FAIL$|exit status \d+$|=== RUN |Test(?: \(\w+\))?: ")]
+PROGRESS = at_start(
+    r"(?:FAIL|FAILED|ERROR)$|exit status \d+$|=== (?:RUN|PAUSE|CONT|NAME) |Test(?: \(\w+\))?: ",
+    r"\S+\.py(?:::\S+)? (?:[A-Z]+|[.sFEx]+) +\[ *\d+%\]$|FAILED \(\w+=\d",
+    *(
+        SORTS[sort]
+        for sort in ("pytest heading", "pytest report", "pytest capture", "unittest ends")
+    ),
 )
+OF_TESTER = f"{FAILS}|{PASSES}|{ALL_PASS}|{PROGRESS}"
 
 
 class Header(NamedTuple):

@@ -172,12 +172,14 @@ class RunnerOutput:
         """Returns whose some rows are. Give all the rows that matter at once."""
         turn = np.searchsorted(self._turn_rows, rows, "right") - 1
         is_message = self._are_messages(rows) & (self._case_numbers[turn, 1] >= 0)
+        has_rivals = np.array([bool(one.rivals) for one in self._turns])[turn]
+        is_message &= self._collector.names_speakers | ~has_rivals
         case = self._case_numbers[turn, is_message.astype(np.int64)]
 
         # A case that lacks some of its lines might seem to break a rule.
         with_strays = np.flatnonzero(np.bincount(turn[~is_message]))
         rivals = {rival for at in with_strays.tolist() for rival in self._turns[at].rivals}
-        is_unclear = np.array([bool(one.rivals) for one in self._turns])[turn] & ~is_message
+        is_unclear = has_rivals & ~is_message
         is_unclear |= self._collector.is_interleaved
         is_mixed = is_unclear | isin(case, [self._numbering.get((one, ""), -1) for one in rivals])
         parallel = [
@@ -267,7 +269,7 @@ class RunnerOutput:
         rows = self._find_speech(case)
         if test.runner == GO:
             reason = rows[reasons.find_go_reason(self._plain.take(rows))].tolist()
-            if not reason and not test.crash:  # The course's tester says it before Go's verdict.
+            if not reason and not test.crash:
                 reason = self._find_unclaimed_reason(case, test)
         else:
             rows = rows[rows >= case.report_at] if case.report_at else rows[:0]
@@ -292,7 +294,8 @@ class RunnerOutput:
         return by_speaker
 
     def _find_unclaimed_reason(self, case: Case, test: Test) -> list[int]:
-        if test.is_announced:
+        """The course's tester speaks before Go's verdict, and a subtest's verdict may be cut off."""
+        if any(other.has_verdict for other in test.cases if other is not case):
             return []
         start = int(concat(0, self._stops)[np.searchsorted(self._stops, case.failed_at)])
         return [start + at for at in reasons.find_go_reason(self._plain[start : case.failed_at])]
@@ -305,29 +308,29 @@ class RunnerOutput:
     def _explain_exit(self, test: Test, start: int, stop: int) -> Failure:
         """Explains a test that has failed without a verdict of its own."""
         name = test.crashed_in or _choose_name(test)
-        verdict = stop - 1
+        is_verdict = matching(self._plain[start:stop], r"^FAIL\s|^\++ Timeout")
+        verdict = start + int(np.flatnonzero(is_verdict)[-1]) if is_verdict.any() else stop - 1
         if test.crash:
             return Failure(name, verdict, [], shorten(test.crash.name, MAX_MESSAGE))
-        if test.runner != GO:
-            return Failure(name, verdict, [], "")
-        ends = matching(self._plain[start:stop], r"^FAIL\s")
-        verdict = start + int(ends.argmax()) if ends.any() else verdict
-        end = test.exit.line - 1 if test.exit else verdict
+
         status = test.exit.name if test.exit else ""
-        reason = []
-        if status in ("", "exit status 1"):
-            reason = [start + at for at in reasons.find_last_words(self._plain[start:end])]
+        earlier = self._plain[start : test.exit.line - 1 if test.exit else verdict]
+        if status == "Timeout":
+            reason = [start + at for at in reasons.find_python_reason(earlier)]
+            return Failure(name, verdict, reason, f"{self._quote(reason)} {status}".strip())
+        if test.runner != GO or status not in ("", "exit status 1"):
+            return Failure(name, verdict, [], status)
+        reason = [start + at for at in reasons.find_last_words(earlier)]
         return Failure(name, verdict, reason, self._quote(reason) or status)
 
     def _quote(self, rows: list[int]) -> str:
         lines = self._plain.take(pa.array(rows, pa.int64())).to_pylist()
-        bare = (re.sub(r"^(?:E |Fatal: |\d{4}/[\d/:. ]+ )", "", line[:1000]) for line in lines)
-        return shorten(" ".join(" ".join(bare).split()), MAX_MESSAGE)
+        return shorten(reasons.join_reason(lines), MAX_MESSAGE)
 
 
 def _choose_name(test: Test) -> str:
     """A session of Python's tests is named after its only test, or the one that did not end."""
-    is_told_by_last = test.is_unfinished or len(test.cases) == 1
+    is_told_by_last = test.is_unfinished or test.exit or len(test.cases) == 1
     if test.runner != GO and test.cases and is_told_by_last:
         return test.cases[-1].name
     return test.name or GO

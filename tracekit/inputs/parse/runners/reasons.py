@@ -1,9 +1,11 @@
 """Chooses the few lines that say why a test failed.
 
-Each function takes the lines of one test, and returns positions among them.
+Each `find_` function takes the lines of one test, and returns positions among them.
 """
 
 from __future__ import annotations
+
+import re
 
 import numpy as np
 import pyarrow as pa
@@ -26,6 +28,9 @@ BOILERPLATE = (
     r"^\s*$|^\s*(?:Error Trace:|Test:|Diff:|--- Expected|\+\+\+ Actual|@@ )|^\s*\S+\.(?:go|s):\d+$"
 )
 """Matches the lines of testify that repeat the test's name and place, or only structure a diff."""
+LEAD = r"^(?:E |Fatal: |\d{4}/[\d/:. ]+ )"
+PYTHON_PLACE = r'(?:File "(?:.*[/\\])?)?([^\s"]+\.py)(?::|", line )(\d+)'
+MAX_LINE = 1000
 RECENT = 50
 """Only this many of a test's last messages may be its reason."""
 FEW = 3
@@ -84,12 +89,20 @@ def find_python_reason(report: pa.Array) -> list[int]:
         is_place = matching(report, r"^\S+\.py:\d+:(?: |$)")
     else:
         is_place = matching(report, r'^ +File ".*", line \d+')
-        is_below = np.arange(len(report)) > np.flatnonzero(is_place).max(initial=len(report))
-        is_message = is_below & matching(report, r"^\S")
+        is_below = np.arange(len(report)) > np.flatnonzero(is_place).max(initial=-1)
+        is_message = is_below & matching(report, r"^\S") & is_place.any()
         is_message &= np.cumsum(is_below & matching(report, r"^(?:$|={5}|-{5})")) == 0
     is_own = is_place & ~matching(report, r"[/\\](?:lib/python|Lib\\)|<frozen ")
     place = np.flatnonzero(is_own if is_own.any() else is_place)[-1:]
-    return _as_list(concat(np.flatnonzero(is_message)[:FEW], place))
+    return _as_list(concat(np.flatnonzero(is_message)[:MAX_DETAILS], place))
+
+
+def join_reason(lines: list[str]) -> str:
+    """Returns the lines of a reason as one, which begins with its place as those of Go do."""
+    parts = [" ".join(re.sub(LEAD, "", line[:MAX_LINE]).split()) for line in lines]
+    if parts and (place := re.match(PYTHON_PLACE, parts[-1])):
+        parts = [f"{place[1]}:{place[2]}:", *parts[:-1]]
+    return re.sub(r"([:,]);", r"\1", "; ".join(parts))
 
 
 def _count_leading(flags: Bool) -> int:

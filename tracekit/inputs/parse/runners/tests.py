@@ -47,6 +47,7 @@ class Case:
     report_at: int = 0
     is_announced: bool = False
     is_parallel: bool = False
+    has_verdict: bool = False
 
 
 @dataclass(eq=False)
@@ -106,12 +107,14 @@ class Collector:
     Attributes
     ----------
     is_interleaved: whether several packages write at once, as gotestsum lets them.
+    names_speakers: whether the output says so each time that another parallel test speaks.
     """
 
     def __init__(self, end_of_block: Callable[[int], int]) -> None:
         self.tests: list[Test] = []
         self.turns = [Turn(1, None, None)]
         self.is_interleaved = False
+        self.names_speakers = True
         self._open_names: Counter[str] = Counter()
         self._end_of_block = end_of_block
         self._position = RunnerPosition()
@@ -193,6 +196,7 @@ class Collector:
             self.is_interleaved |= self._open_names[name] > 0 and not is_running
             self._open_names[name] -= 1
             case = self._get_case(name) if self._running.is_announced else self._add_case(name)
+        case.has_verdict = True
         if has_failed:
             case.failed_at = header.line
         self._take_go_turn(header.line, case)
@@ -232,6 +236,8 @@ class Collector:
                 running.crash = running.crash or header
             case "frame" if running.crash:
                 running.crashed_in = header.name
+            case "gotestsum":
+                self.names_speakers = False
             case "exits":
                 running.exit = header
             case "verdict" if header.name == "PASS" and running.is_announced:
@@ -274,6 +280,9 @@ class Collector:
                 self._begin_session(PYTEST, line)
                 if not any(case.failed_at for case in self._by_name[name]):
                     self._get_case(name).failed_at = line
+            case "pytest timeout":  # It may end the session at once.
+                self._begin_session(PYTEST, line)
+                self._running.exit = header
             case "pytest ends":
                 self._begin_session(PYTEST, line)
                 has_failed = bool(re.search(r"\d (?:failed|error)", name))

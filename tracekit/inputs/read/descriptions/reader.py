@@ -159,6 +159,7 @@ def _read(
             read_all = partial(_read_one, partial(reread, reads_near_misses=True), number, mapping)
             guesses.made.append(doubt_near_misses(log, rows, announcements, read_all))
         may_repeat = not mapping.drafted and mapping.run.repeats != "keep"
+        may_repeat &= not tests.has_several(number)  # Two tests may well print the same lines.
         if may_repeat and len(copies := find_copies(log, own)):
             read_run = partial(_read_one, reread, number, mapping)
             guesses.made.append(doubt_copies(log, copies, ledger.data, read_run))

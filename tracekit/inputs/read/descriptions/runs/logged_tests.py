@@ -160,9 +160,13 @@ class LoggedTests:
             tuple(tests), parents[firsts], lines, owners[starts], is_unclear[starts]
         )
 
+    def has_several(self, number: int) -> bool:
+        """Whether `find_several` has found a run."""
+        return number in self._several
+
     def mark(self, trace: Trace, number: int, events: Events) -> Trace:
         """Marks a run with the tests that end in it, or else with the one that it is part of."""
-        if number in self._several:
+        if self.has_several(number):
             trace = self._several[number].stored_in(trace)
         if not self._tests or not len(trace):
             return trace
