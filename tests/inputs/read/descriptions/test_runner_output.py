@@ -218,3 +218,38 @@ def test_correct_tests_are_never_accused(seed):
     assert verdict(log, *lines) in (HOLDS, UNKNOWN)
     if verdict(log, *lines, options="--join") == HOLDS:
         assert tracekit.analyze(tracekit.read_trace("run.log", lines=lines))
+
+
+@pytest.mark.slow
+def test_a_subtest_that_new_run_separates_has_its_own_verdict():
+    log = "=== RUN   TestA / === RUN   TestA/x / S0 leads 1 / === RUN   TestA/y / S1 leads 1"
+    log += " / --- FAIL: TestA (1.00s) /     --- FAIL: TestA/x (1.00s)"
+    log += " /     --- PASS: TestA/y (1.00s)"
+    for answer in (
+        analyze(log, LINES["leads"], "=== RUN => new-run"),
+        analyze(log, LINES["leads"], options="--separate-tests"),
+    ):
+        assert answer[0] == HOLDS
+        assert "TestA/x failed" in answer[1]
+        assert "TestA/y passed" in answer[1]
+
+
+@pytest.mark.slow
+def test_a_later_test_does_not_supply_a_step_that_is_missing():
+    write(output("queued order=a1 | queued order=a1 / shipped order=a1", verbose=True))
+    options = ["run.log", "--per", "order", "--rule", "queued followed by shipped", "--complete"]
+    assert command("analyze", *options)[0] == UNKNOWN
+    assert command("analyze", *options, "--separate-tests")[0] == VIOLATED
+    write(output("queued order=a1 | shipped order=a1", verbose=True))
+    assert command("analyze", *options)[0] == HOLDS
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("second", "expected"), [("", UNKNOWN), ("3", VIOLATED)])
+def test_the_tests_of_a_known_library_are_told_apart(second, expected):
+    def elect(servers):
+        line = "raft2027/01/03 16:37:12 INFO: {0} became {1} at term 1".format
+        roles = ("candidate", "leader")
+        return " / ".join(line(server, role) for server in servers for role in roles)
+
+    assert verdict(output(f"{elect('1')} | {elect('2' + second)}", verbose=True)) == expected

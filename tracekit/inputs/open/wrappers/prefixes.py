@@ -39,7 +39,7 @@ JEPSEN_OPERATION = (
     r"|^(?:\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s"
 )
 LEVEL = r"(?i)trace|debug|info|notice|warn|warning|error|fatal|critical"
-RUNNER = r"=== RUN |--- FAIL: |FAIL\t|=+ test session starts|Ran \d+ tests? in "
+RUNNER = r"=== RUN |--- FAIL: |FAIL\t|=+ (?:test session starts|FAILURES) =|Ran \d+ tests? in "
 OTLP_JSON = rb'\{\s*"resource_?(?i:logs|spans|metrics|profiles)"'
 OTLP_PROTOBUF = rb"(?s)(?:[\x00-\x09]...)?\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12]"
 """These match the start of one of OpenTelemetry's export requests."""

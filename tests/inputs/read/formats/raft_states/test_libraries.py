@@ -148,3 +148,15 @@ def test_a_finding_in_separate_files_points_at_their_lines(tmp_path):
     result = tracekit.analyze(write_files(tmp_path, split_by_server(print_script(script))))
     assert "S2 voted for S1 and S3 in term 1" in result.violations[0].summary
     assert "server-1.log:6" in str(result)
+
+
+@pytest.mark.parametrize("header", ["=== RUN   TestAll/{}", "test_all.py::test_{}"])
+@pytest.mark.parametrize(("servers", "expected"), [("012", HOLDS), ("1", VIOLATED)])
+def test_a_subtest_has_its_own_cluster_if_most_servers_start_anew(header, servers, expected):
+    def elect(servers, leader):
+        starts = " / ".join(f"{server} start term=0 vote=-1" for server in servers)
+        votes = f"{leader} term=1 vote={leader} role=candidate / 1 term=1 vote={leader}"
+        return f"{header.format(leader)} / {starts} / {votes} / {leader} role=leader"
+
+    parent = "=== RUN   TestAll" if "RUN" in header else "collected 2 items"
+    assert check(f"{parent} / {elect('012', 0)} / {elect(servers, 2)}")[0] == expected
