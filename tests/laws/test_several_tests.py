@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.analysis.parts import test_lines_in_chunks as systems
+from tests.analysis.parts import printed_systems as systems
 from tests.inputs.read.descriptions.support import ERROR, HOLDS, UNKNOWN, VIOLATED, command
 from tests.laws.proofs.runs import SUBJECTS, VIEWS, find_proven_run, record
 from tests.laws.proofs.views import Layout, describe, write

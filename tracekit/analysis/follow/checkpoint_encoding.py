@@ -33,7 +33,17 @@ from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
-ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline", "fingerprints")
+ROW_FIELDS = (
+    "process",
+    "seq",
+    "kind",
+    "kept",
+    "columns",
+    "fragment",
+    "outline",
+    "fingerprints",
+    "link_anew",
+)
 """The fields of a trace that go into its Arrow stream, or are not stored."""
 ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     SentIds: ("ranges", "remembered"),

@@ -92,15 +92,16 @@ FAILURE_REPORT = at_start("=+ (?:FAILURES|ERRORS) =+$", SORTS["unittest fails"])
 """Matches the line from which pytest or unittest reports the failures."""
 
 # These tell where a log is worth reading, and take in testers that have no more than a verdict.
-FAILS = rf"\bTEST FAIL(?:ED)?\b|{FAILURE_REPORT}|" + at_start(
-    r"\s*--- FAIL: |FAIL: |FAIL\s+\S+\s+(?:[\d.]+s$|\[\w+ failed\])|test \S+ \.\.\. FAILED",
+# Behind a time, a bare PASS or FAIL may be the program's own word.
+FAILS = rf"\bTEST FAIL(?:ED)?\b|^FAIL: |{FAILURE_REPORT}|" + at_start(
+    r"\s*--- FAIL: |FAIL\s+\S+\s+(?:[\d.]+s$|\[\w+ failed\])|test \S+ \.\.\. FAILED",
     r"(?:=+ )?\d+ (?:failed|(?:\w+, \d+ )*errors?)\b.* in [\d.]+ ?s",
     SORTS["pytest fails"],
     SORTS["pytest timeout"],
 )
-PASSES = r"\bTEST PASS(?:ED)?\b|" + at_start(r"\s*(?:--- PASS: |\.\.\. Passed\b|PASS$)")
-ALL_PASS = at_start(
-    r"PASS$|ok\s+\S+\s+(?:[\d.]+s|\(cached\))|test result: ok\.",
+PASSES = r"\bTEST PASS(?:ED)?\b|^\s*PASS$|" + at_start(r"\s*(?:--- PASS: |\.\.\. Passed\b)")
+ALL_PASS = "^PASS$|" + at_start(
+    r"ok\s+\S+\s+(?:[\d.]+s|\(cached\))|test result: ok\.",
     r"(?:=+ )?\d+ passed(?:, \d+ [sdxw]\w+)* in [\d.]+ ?s",
 )
 PROGRESS = at_start(
