@@ -93,8 +93,11 @@ def _find_violated(
     trace = execution.trace
 
     def try_stretches(is_kept: Bool, only: Collection[str]) -> list[CheckResult]:
-        part = with_names_from(trace, take_stretches(trace, several, is_kept))
+        part = take_stretches(trace, several, is_kept)
         results = judge(Execution(part, execution.options), only)
+        if any(one.verdict is Verdict.VIOLATED for one in results):
+            # Finding the names takes a sort of the whole run, which most tests can do without.
+            results = judge(Execution(with_names_from(trace, part), execution.options), only)
         return [one for one in results if one.check in only and _is_violated_in(trace, one)]
 
     is_tried = isin(np.arange(len(several.starts)), several.find_stretches(trace))
