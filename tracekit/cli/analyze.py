@@ -304,7 +304,7 @@ Exit codes:
 @click.option(
     "--separate-tests",
     is_flag=True,
-    help=("Each test in a test runner's output has its own servers, so check it by itself."),
+    help="Each test in a test runner's output has its own servers, so check it by itself.",
 )
 @click.option(
     "--complete",

@@ -53,6 +53,13 @@ def merge_tests(tests: Sequence[RunnerTest]) -> RunnerTest:
     return replace(worst, name=name, first_line=tests[0].first_line, last_line=tests[-1].last_line)
 
 
+def keep_failure(whole: RunnerTest, parts: list[RunnerTest]) -> list[RunnerTest]:
+    """Returns the parts of a test. If it has failed and none of them has, the last stands for it."""
+    if not whole.has_failed or any(part.has_failed for part in parts):
+        return parts
+    return [*parts[:-1], replace(whole, first_line=parts[-1].first_line)]
+
+
 def mark_test(trace: Trace, test: RunnerTest) -> Trace:
     """Returns a trace that is marked as the run of a test. It must already have its accounts."""
     run = replace(trace.run, other={**trace.run.other, TEST: asdict(test)})

@@ -15,7 +15,13 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.trace.columns import Column
-from tracekit.trace.origins.runner_tests import RunnerTest, mark_test, marked_test, parse_test
+from tracekit.trace.origins.runner_tests import (
+    RunnerTest,
+    keep_failure,
+    mark_test,
+    marked_test,
+    parse_test,
+)
 from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.run import ONE_OF_SEVERAL, SEVERAL_TESTS, Run
 from tracekit.trace.trace import RUN_SEQ, Trace
@@ -131,10 +137,8 @@ def split_into_tests(trace: Trace) -> list[Trace]:
         return [trace]
     owners = unique(several.owners).tolist()
     tests = [several.tests[owner] for owner in owners]
-    whole = marked_test(trace.run)
-    if whole and whole.has_failed and not any(test.has_failed for test in tests):
-        # A failure without events is shown with the last test that has some.
-        tests[-1] = replace(whole, first_line=tests[-1].first_line)
+    if whole := marked_test(trace.run):
+        tests = keep_failure(whole, tests)
 
     runs = []
     stem = f"{trace.path}." if "#" in (trace.path or "") else f"{trace.path}#"

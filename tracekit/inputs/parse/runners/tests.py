@@ -19,6 +19,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import NamedTuple
 
 from tracekit.inputs.parse.runners.headers import BANNERS, Header
@@ -65,6 +66,7 @@ class Test:
     name: str = ""
     runner: str = GO
     verdict: str | None = None
+    first_line: int = 1
     last_line: int = 0
     cases: list[Case] = field(default_factory=list)
     is_announced: bool = False
@@ -72,6 +74,14 @@ class Test:
     crash: Header | None = None
     crashed_in: str = ""
     exit: Header | None = None
+
+    @property
+    def title(self) -> str:
+        """The name to show. A Python session takes that of its only test, or of one that hangs."""
+        is_told_by_last = self.is_unfinished or self.exit or len(self.cases) == 1
+        if self.runner != GO and self.cases and is_told_by_last:
+            return self.cases[-1].name
+        return self.name or GO
 
     @property
     def failed_cases(self) -> list[Case]:
@@ -149,6 +159,8 @@ class Collector:
         self._interrupt(last_line)
         if self.tests:
             self.tests[-1].last_line = last_line
+        for previous, test in pairwise(self.tests):
+            test.first_line = previous.last_line + 1
 
     # Go and the course
 
