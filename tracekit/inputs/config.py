@@ -35,12 +35,17 @@ class Config:
     """The sections of a settings file.
 
     Later ones win, and the settings `given` by the caller win over all.
+
+    Attributes
+    ----------
+    is_join_implied: whether ``join`` is given only because ``--per`` needs all files in one run.
     """
 
     path: Path = Path("tracekit.toml")
     sections: tuple[Section, ...] = ()
     baseline: str | None = None
     given: Mapping[str, Any] = field(default_factory=dict)
+    is_join_implied: bool = False
 
     def settings(self, *files: str) -> Settings:
         """The settings of a file, or of a run in several files.

@@ -30,6 +30,7 @@ from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.table_file import without_events
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.provenance.guesses import SEPARATE_TESTS
 from tracekit.trace.trace import Trace, is_converted
 
 MIN_REPEATED = 3
@@ -81,7 +82,7 @@ def check_with_ids(
         return Judge(reading, rule, steps, settings, execution.options).decide(), steps
 
     by_test = find_ids_by_test(stories) if rules and not settings.join else None
-    checks = list(result.checks)
+    checks = list(map(_advise_without_per, result.checks))
     time_notes = (log.cells.time_note for log in stories.journal.logs if log.cells)
     assumptions = list(result.rests_on)
     assumptions += [Statement(Assumed.READER, note) for note in time_notes if note]
@@ -105,6 +106,14 @@ def check_with_ids(
         ids=_summarize_ids(stories, settings.per, all_steps),
         seconds=time.perf_counter() - started,
     )
+
+
+def _advise_without_per(check: CheckResult) -> CheckResult:
+    """With ``--per``, the tests are separated only for the rules."""
+    steps = (
+        step.replace(SEPARATE_TESTS, f"{SEPARATE_TESTS} without --per") for step in check.tried
+    )
+    return replace(check, tried=tuple(steps))
 
 
 def _is_unasked_draft(trace: Trace, settings: Settings) -> bool:

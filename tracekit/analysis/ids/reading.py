@@ -100,7 +100,8 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
     def read(paths: Sequence[str]) -> Inputs:
         if own and not paths:
             return Inputs({without_events(list(own.values())): ()})
-        joining = replace(config, given={**config.given, "join": True})
+        is_implied = not config.settings(*files.paths).join
+        joining = replace(config, given={**config.given, "join": True}, is_join_implied=is_implied)
         return read_whole(_select(files, paths or list(files.paths)), joining)
 
     inputs = read(formatted)

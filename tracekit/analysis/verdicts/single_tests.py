@@ -32,7 +32,12 @@ from tracekit.trace.origins.several_tests import (
     take_stretches,
     with_names_from,
 )
-from tracekit.trace.provenance.guesses import ONE_AT_A_TIME, Guess, guess_shared_servers
+from tracekit.trace.provenance.guesses import (
+    ONE_AT_A_TIME,
+    SEPARATE_TESTS,
+    Guess,
+    guess_shared_servers,
+)
 from tracekit.trace.trace import Trace
 
 
@@ -56,9 +61,8 @@ def _suggest_separating(result: CheckResult) -> CheckResult:
     """Ids that several tests use can leave a check undecided."""
     if result.verdict is not Verdict.UNKNOWN or not result.required:
         return result
-    return replace(
-        result, tried=(*result.tried, "--separate-tests, if each test has its own servers")
-    )
+    step = f"{SEPARATE_TESTS}, if each test has its own servers"
+    return replace(result, tried=(*result.tried, step))
 
 
 def _keep_own_violations(

@@ -466,18 +466,17 @@ def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, 
         inputs.errors[files[0] if files else ""] = error
     else:
         run = replace(run, inferred=(*run.inferred, *guesses)) if guesses else run
-        inputs.runs |= dict.fromkeys(_declare_tests(run, config.settings(*files)), files)
+        inputs.runs |= dict.fromkeys(_separate_tests(run, config.settings(*files)), files)
 
 
-def _declare_tests(run: Trace, settings: Settings) -> list[Trace]:
-    """Applies what the user says about the servers of a run's tests."""
-    if SEVERAL_TESTS not in run.run.other:
+def _separate_tests(run: Trace, settings: Settings) -> list[Trace]:
+    """Returns a run for each test, if the user says that each has its own servers."""
+    # Ids are also in the lines of tests without events, which would be in none of the runs.
+    if not settings.separate_tests or settings.per:
         return [run]
-    from tracekit.trace.origins.several_tests import as_one_test, split_into_tests
+    from tracekit.trace.origins.several_tests import split_into_tests
 
-    if settings.separate_tests:
-        return split_into_tests(run)
-    return [as_one_test(run) if settings.join else run]
+    return split_into_tests(run)
 
 
 def _files_of(logs: Origins) -> tuple[str, ...]:
@@ -495,6 +494,11 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     complete = settings.complete and all(config.settings(file).complete for file in files)
     ordered = [config.settings(*own).declare_order(log) for log, own in logs.items()]
     run = join_aligned(ordered, is_asked=is_asked, by_time=settings.order == "times")
+    shares_servers = settings.join and not (config.is_join_implied or settings.separate_tests)
+    if shares_servers and SEVERAL_TESTS in run.run.other:
+        from tracekit.trace.origins.several_tests import as_one_test
+
+        run = as_one_test(run)
     finished = _finish(run, settings, complete)
     if UNLINKED in run.run.other and SEVERAL_TESTS in run.run.other:
         return replace(finished, link_anew=partial(_finish, run, settings, complete))

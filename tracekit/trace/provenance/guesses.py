@@ -27,6 +27,7 @@ run compare."""
 DRAFT = "draft"
 """The fact of a drafted guess that holds its mapping. It is not plain data, so it is not stored."""
 READ_WHOLE = "analyze the log without --max-memory or --follow"
+SEPARATE_TESTS = "--separate-tests"
 ONE_AT_A_TIME = "run one test at a time, or save each test's output in a separate file"
 SETTLED = "settles_order"
 """The fact of a guess that changes or questions the order in which a log was read."""
@@ -163,7 +164,7 @@ class Guess(Statement):
         }
 
 
-def guess_shared_servers(evidence: str, separate: str = "--separate-tests") -> Guess:
+def guess_shared_servers(evidence: str, separate: str = SEPARATE_TESTS) -> Guess:
     """Returns the guess that the tests in a log are about one system.
 
     separate: the step that checks each test by itself.

@@ -137,6 +137,17 @@ def test_a_bug_within_one_test_is_violated_and_told_by_its_own_lines(line, say):
         assert verdict(*QUESTIONS["store"]) == verdict(*QUESTIONS["rule"]) == VIOLATED
 
 
+@pytest.mark.parametrize("tests", ["Plain -count 2", "Subtests"])
+def test_following_ids_does_not_say_that_tests_share_their_servers(tests):
+    options = [*QUESTIONS["leaders"], "--per", "order"]
+    record(f"go test -v -run {tests}")
+    assert verdict(*options) == UNKNOWN
+    assert "--separate-tests without --per" in first_screen(*options)
+    assert verdict(*options, "--join") == VIOLATED
+    record(f"go test -v -run {tests}", BUG="1")
+    assert verdict(*options) == VIOLATED
+
+
 @pytest.mark.parametrize("tests", ["Parallel", "Together"])
 def test_mixed_lines_neither_pass_nor_accuse(tests):
     record(f"go test -v -run {tests}")

@@ -142,11 +142,9 @@ def _read(
     near_rows = leftovers.near_rows
     announcements = find_announcements(fields, batches, leftovers.near_misses)
     late_lines = LateLines(log, events, fields.runs)
-    events_by_run = dict(split_runs(late_lines.remove_certain(events), fields.runs, near_rows))
-    if not mapping.layout.is_joined:
-        tests.find_several(
-            late_lines.remove_certain(events), fields.runs, is_declared=description.has(NEW_RUN)
-        )
+    own_events = late_lines.remove_certain(events)
+    events_by_run = dict(split_runs(own_events, fields.runs, near_rows))
+    tests.find_several(own_events, fields.runs, is_declared=description.has(NEW_RUN))
     for number, own in events_by_run.items():
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
         guesses.made += tails.offer(partial(_read_longer, reread, number, mapping))
