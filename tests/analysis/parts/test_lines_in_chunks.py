@@ -124,6 +124,13 @@ def test_separate_tests_are_not_accused_in_pieces(term, expected, monkeypatch, c
     assert code in (0, expected), errors
 
 
+@pytest.mark.slow
+def test_join_says_that_followed_tests_share_their_servers():
+    chunks = [b"n1 leads term 1\n", b"  ... Passed\n", b"n2 leads term 1\n"]
+    result, _ = follow_lines({"all.log": Script(chunks)}, ["{process} " + LEADER], join=True)
+    assert result.exit_code == 1
+
+
 def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):
     Path("a.log").write_text("n1 leads term 1\n")
     Path("b.log").write_text("n1 leads term 1\nn1 votes for n1 in 2\n")

@@ -13,7 +13,7 @@ stories.py     each id's lines, and the groups of ids with the same steps
 steps.py       which lines match a rule's step
 order.py       whether one step came after another
 judging.py     decides a rule
-by_test.py     decides it again, if several tests use the same ids
+reuse.py       decides it again, if several tests use the same ids
 findings.py    words its violations
 check.py       adds all this to a result; start here
 suggesting.py  guesses ``--per`` for a log in an unknown format

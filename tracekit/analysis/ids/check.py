@@ -10,12 +10,12 @@ from functools import cache, partial
 from pathlib import Path
 
 from tracekit.analysis import whole
-from tracekit.analysis.ids.by_test import find_ids_by_test
 from tracekit.analysis.ids.judging import Judge
 from tracekit.analysis.ids.model import IdSummary
 from tracekit.analysis.ids.owners import Owners
 from tracekit.analysis.ids.per import parse_per
 from tracekit.analysis.ids.reading import needs_no_draft, require_per
+from tracekit.analysis.ids.reuse import find_ids_by_test
 from tracekit.analysis.ids.rules import Form, Rule, name_rules
 from tracekit.analysis.ids.sources import read_journal
 from tracekit.analysis.ids.steps import StepLines

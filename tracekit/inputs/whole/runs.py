@@ -494,8 +494,7 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     complete = settings.complete and all(config.settings(file).complete for file in files)
     ordered = [config.settings(*own).declare_order(log) for log, own in logs.items()]
     run = join_aligned(ordered, is_asked=is_asked, by_time=settings.order == "times")
-    shares_servers = settings.join and not (config.is_join_implied or settings.separate_tests)
-    if shares_servers and SEVERAL_TESTS in run.run.other:
+    if settings.join and not (config.is_join_implied or settings.separate_tests):
         from tracekit.trace.origins.several_tests import as_one_test
 
         run = as_one_test(run)

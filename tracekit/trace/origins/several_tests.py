@@ -22,7 +22,7 @@ from tracekit.trace.origins.runner_tests import (
     marked_test,
     parse_test,
 )
-from tracekit.trace.provenance.guesses import in_every_reading
+from tracekit.trace.provenance.guesses import SHARED_SERVERS, guesses_among, in_every_reading
 from tracekit.trace.run import ONE_OF_SEVERAL, SEVERAL_TESTS, Run
 from tracekit.trace.trace import RUN_SEQ, Trace
 
@@ -154,7 +154,9 @@ def split_into_tests(trace: Trace) -> list[Trace]:
 def as_one_test(trace: Trace) -> Trace:
     """Returns a run whose tests are known to share their servers."""
     marks = {key: mark for key, mark in trace.run.other.items() if key != SEVERAL_TESTS}
-    return _with_marks(replace(trace, link_anew=None), marks)
+    settled = [guess for guess in guesses_among(trace.inferred) if guess.chosen == SHARED_SERVERS]
+    inferred = tuple(phrase for phrase in trace.inferred if phrase not in settled)
+    return _with_marks(replace(trace, inferred=inferred, link_anew=None), marks)
 
 
 def _with_marks(trace: Trace, marks: dict[str, object]) -> Trace:

@@ -27,6 +27,7 @@ run compare."""
 DRAFT = "draft"
 """The fact of a drafted guess that holds its mapping. It is not plain data, so it is not stored."""
 READ_WHOLE = "analyze the log without --max-memory or --follow"
+SHARED_SERVERS = "the tests share their servers"
 SEPARATE_TESTS = "--separate-tests"
 ONE_AT_A_TIME = "run one test at a time, or save each test's output in a separate file"
 SETTLED = "settles_order"
@@ -170,7 +171,7 @@ def guess_shared_servers(evidence: str, separate: str = SEPARATE_TESTS) -> Guess
     separate: the step that checks each test by itself.
     """
     other = Alternative("each test has its own", evidence, separate, reverses=(VIOLATION,))
-    return Guess(Assumed.READER, "the tests share their servers", "assumed", "--join", [other])
+    return Guess(Assumed.READER, SHARED_SERVERS, "assumed", "--join", [other])
 
 
 def guesses_among(statements: Iterable[str]) -> list[Guess]:

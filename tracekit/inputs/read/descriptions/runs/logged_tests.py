@@ -20,7 +20,12 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.columns import matching
 from tracekit.trace.origins.runner_tests import PASSED, RunnerTest, mark_test, merge_tests
 from tracekit.trace.origins.several_tests import SeveralTests
-from tracekit.trace.provenance.guesses import READ_WHOLE, Guess, guess_shared_servers
+from tracekit.trace.provenance.guesses import (
+    READ_WHOLE,
+    SHARED_SERVERS,
+    Guess,
+    guess_shared_servers,
+)
 from tracekit.trace.trace import Trace
 
 
@@ -53,9 +58,7 @@ class LoggedTests:
             self.guesses.append(guess_shared_servers(evidence, READ_WHOLE))
         if self.output.has_runner and not self.output.announces_tests:
             evidence = "without -v, the runner does not show where a test begins"
-            self.guesses.append(
-                Guess(Assumed.READER, "the tests share their servers", evidence, "--join")
-            )
+            self.guesses.append(Guess(Assumed.READER, SHARED_SERVERS, evidence, "--join"))
         if len(self._tests) < 2:
             return np.zeros(0, np.int64)
 
