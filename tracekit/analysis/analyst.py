@@ -350,9 +350,7 @@ class Analyst:
             return None
         files = Files({path: self._files.paths[path] for path in paths}, self._files.named)
         with suppress(TracekitError, MemoryError, KeyboardInterrupt):
-            inputs = self._read(
-                files, replace(config, given={**config.given, "join": True}), read_file
-            )
+            inputs = self._read(files, config.joining(*paths), read_file)
             if len(inputs.runs) == 1 and not inputs.errors:
                 [(_, result)] = self._check_each(inputs.runs, config, command, None, is_stopped)
                 return result if isinstance(result, RunResult) else None

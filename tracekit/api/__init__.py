@@ -81,6 +81,7 @@ class Settings(TypedDict, total=False):
     skew: Duration
     budget: Duration
     complete: bool
+    join: bool
     repeats: Repeats
     order: Order
     settle: Duration
@@ -130,6 +131,7 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. Default: 0.
     budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
     complete: declares that no event is missing.
+    join: declares that all files are one run, and that the tests in them share their servers.
     order: what shows real time in each file: its ``"lines"`` or its ``"times"``.
     repeats: whether identical lines are separate events (``"keep"``) or duplicates (``"drop"``).
     settle: how long the run was left idle at its end.
@@ -228,7 +230,7 @@ def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
         return Execution(trace_of(source, settings), options)
     if (
         options == source.options
-        and not (settings.complete or settings.repeats or settings.order)
+        and not (settings.complete or settings.join or settings.repeats or settings.order)
         and settings.settle is None
         and "channel.fifo" not in settings.check
     ):
@@ -286,6 +288,7 @@ def settings_of(keywords: Settings) -> RunSettings:
         skew=_seconds(keywords.get("skew", 0), "skew="),
         budget=_seconds(keywords.get("budget", Options.budget_s), "budget="),
         complete=keywords.get("complete", False),
+        join=keywords.get("join") or None,
         order=keywords.get("order"),
         repeats=keywords.get("repeats"),
         settle=_seconds(keywords["settle"], "settle=") if "settle" in keywords else None,

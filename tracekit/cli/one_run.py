@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
@@ -75,8 +74,8 @@ def read_with_settings(
             raise TracekitError(
                 "TK305", "the output would overwrite an input file", at=output, help=hint
             )
-        join = {"join": True} if joining.given["join"] else {}
-        return read_runs(files, replace(config, given={**config.given, **join}), read, **more)
+        chosen = config.joining(*files.paths) if joining.given["join"] else config
+        return read_runs(files, chosen, read, **more)
 
     def note(line: str) -> None:
         emit(clean(line), err=True)

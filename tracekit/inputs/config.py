@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import field
+from dataclasses import field, replace
 from functools import reduce
 from pathlib import Path
 from typing import Any
@@ -38,7 +38,7 @@ class Config:
 
     Attributes
     ----------
-    is_join_implied: whether ``join`` is given only because ``--per`` needs all files in one run.
+    is_join_implied: whether ``join`` comes from `joining`, and not from the user.
     """
 
     path: Path = Path("tracekit.toml")
@@ -54,6 +54,14 @@ class Config:
         """
         values = self._merge(files, lambda section: section.values)
         return Settings(**values | dict(self.given) | _combine_checks(values, self.given))
+
+    def joining(self, *files: str) -> Config:
+        """Returns settings under which some files are one run.
+
+        Unlike the user's ``--join``, that does not say that their tests share their servers.
+        """
+        is_implied = self.is_join_implied or not self.settings(*files).join
+        return replace(self, given={**self.given, "join": True}, is_join_implied=is_implied)
 
     @property
     def has_ids(self) -> bool:

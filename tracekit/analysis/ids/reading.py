@@ -100,9 +100,7 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
     def read(paths: Sequence[str]) -> Inputs:
         if own and not paths:
             return Inputs({without_events(list(own.values())): ()})
-        is_implied = not config.settings(*files.paths).join
-        joining = replace(config, given={**config.given, "join": True}, is_join_implied=is_implied)
-        return read_whole(_select(files, paths or list(files.paths)), joining)
+        return read_whole(_select(files, paths or list(files.paths)), config.joining(*files.paths))
 
     inputs = read(formatted)
     needed = [path for path in formatted if not needs_no_draft(own[path], config.settings(path))]

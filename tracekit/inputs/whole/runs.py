@@ -266,7 +266,9 @@ def require_runs(
 ) -> Inputs:
     """Reads the runs in some sources and their files, or raises the most helpful error."""
     loaded = [source for source in sources if isinstance(source, Trace)]
-    config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
+    config = Config(given=vars(settings) | {"join": settings.join or None})
+    if len(sources) > 1:
+        config = config.joining()
     inputs = gather(files, config, read, loaded=loaded, merge_spans=True)
     for line in inputs.notes:
         note(line)

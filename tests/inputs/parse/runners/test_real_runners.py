@@ -11,6 +11,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
+import tracekit
 from tests.inputs.read.descriptions.support import HOLDS, LEADER, UNKNOWN, VIOLATED, command
 from tracekit.cli.main import main
 
@@ -146,6 +147,17 @@ def test_following_ids_does_not_say_that_tests_share_their_servers(tests):
     assert verdict(*options, "--join") == VIOLATED
     record(f"go test -v -run {tests}", BUG="1")
     assert verdict(*options) == VIOLATED
+
+
+def test_naming_several_logs_does_not_say_that_tests_share_their_servers():
+    record("go test -v -run Subtests")
+    Path("proxy.log").write_text("listening\n")
+    command("convert", "run.log", "proxy.log", "--line", LEADER, "-o", "run.parquet")
+    assert command("analyze", "run.parquet")[0] == UNKNOWN
+    for source in ("run.log", ["run.log", "proxy.log"]):
+        assert tracekit.analyze(source, lines=LEADER).exit_code == UNKNOWN
+        assert tracekit.analyze(source, lines=LEADER, join=True).exit_code == VIOLATED
+    assert tracekit.analyze(tracekit.read_trace("run.parquet"), join=True).exit_code == VIOLATED
 
 
 @pytest.mark.parametrize("tests", ["Parallel", "Together"])
