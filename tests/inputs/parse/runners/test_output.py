@@ -21,6 +21,8 @@ WHY = "config.go:9: no leader"
         ("work | panic: oh | exit status 2", []),
         (f"{PASSES} | start | {B} ... | work", [FIRST, (B, None, "", 7)]),
         (f"{PASSES} | {OK} | {PASSES}", [(A, "passed", "", 6), (A, "passed", "", 10)]),
+        ("child says === RUN   TestA | work | work", []),
+        (f"a.go:1: === RUN   TestA | a.go:1: x | a.go:1: y | {OK}", [("go test", "passed", "", 5)]),
         (f"work | {OK}", [("go test", "passed", "", 3)]),
         (
             f"{B} ... | --- FAIL: TestB (1.00s) |     {WHY} | {PASSES} | FAIL | {FAIL}",

@@ -160,6 +160,16 @@ def test_naming_several_logs_does_not_say_that_tests_share_their_servers():
     assert tracekit.analyze(tracekit.read_trace("run.parquet"), join=True).exit_code == VIOLATED
 
 
+@pytest.mark.parametrize("prefix", ["#12 3.456 ", "2027-01-03T07:09:00.123456Z 01O ", "[unit] "])
+@pytest.mark.parametrize("line", ["go test -v -run Subtests", "pytest -v -s", "unittest -v"])
+@pytest.mark.parametrize(("bug", "expected"), [("", UNKNOWN), ("1", VIOLATED)])
+def test_a_prefix_before_every_line_changes_no_verdict(prefix, line, bug, expected):
+    record(line, SAY="print", BUG=bug)
+    add_stamps(prefix)
+    for options in QUESTIONS.values():
+        assert verdict(*options) == expected
+
+
 @pytest.mark.parametrize("tests", ["Parallel", "Together"])
 def test_mixed_lines_neither_pass_nor_accuse(tests):
     record(f"go test -v -run {tests}")

@@ -3,7 +3,7 @@
 The runners are go test, the tester of MIT's labs, pytest, unittest, cargo test, Maven's Surefire and
 Gradle. Of the last three, only the beginnings of tests are read.
 
-    wrappers.py   removes what CI services and ``go test -json`` add to the lines
+    wrappers.py   removes what CI services, build tools and ``go test -json`` add to the lines
     headers.py    recognizes the runners' own lines
     position.py   tells which test is running, and can be saved between the pieces of a log
     tests.py      collects the tests and their verdicts

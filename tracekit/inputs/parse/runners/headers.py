@@ -87,6 +87,8 @@ def any_of(sorts: Iterable[str]) -> str:
 BANNER = any_of(BANNERS)
 BOUNDARY = any_of((*BEGINNINGS, *ENDINGS))
 """Matches a line with which a test begins or ends. A log without one is not a runner's output."""
+OPENING = rf"=== RUN   \S+{END}|=+ test session starts =+{END}|test\w* \(\w+\.[\w.]+\) \.\.\. "
+"""Matches the lines that are surely a runner's, whatever precedes them."""
 ANY_SORT = any_of(SORTS)
 FAILURE_REPORT = at_start("=+ (?:FAILURES|ERRORS) =+$", SORTS["unittest fails"])
 """Matches the line from which pytest or unittest reports the failures."""

@@ -2,11 +2,20 @@
 
 from __future__ import annotations
 
+import re
+
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.inputs.parse.runners.headers import BEGINNINGS, CI_TIME, ENDINGS, Header
+from tracekit.inputs.parse.runners.headers import (
+    BEGINNINGS,
+    BOUNDARY,
+    CI_TIME,
+    ENDINGS,
+    OPENING,
+    Header,
+)
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import matching
 
@@ -15,6 +24,8 @@ JOB_AND_STEP = r"^[^\t]*\t[^\t]*\t\x{feff}?(\d{4}-\d\d-\d\dT)"
 """Matches what ``gh run view --log`` puts before a line's time."""
 GO_JSON = r'^\{"Time":"[^"]*","Action":"\w+","Package":(?:.*"Output":"(.*?)(?:\\n)?"[,}])?.*'
 GO_JSON_TEST = r'^(?:.*?"Test":"([^"]*)")?.*'
+MAX_PREAMBLE = 10_000
+MAX_PREFIX = 200
 
 
 def unwrap(texts: pa.Array) -> pa.Array:
@@ -24,7 +35,25 @@ def unwrap(texts: pa.Array) -> pa.Array:
     if _is_go_json(texts):
         printed = pc.replace_substring_regex(texts, GO_JSON, r"\1")
         return pc.replace_substring(printed, r"\t", "\t")
+    if prefix := _find_prefix(texts[:MAX_PREAMBLE]):
+        return pc.replace_substring_regex(texts, prefix, "")
     return texts
+
+
+def _find_prefix(texts: pa.Array) -> str | None:
+    """Returns a pattern for what precedes each line, such as ``#12 3.45`` in ``docker build``."""
+    openings = np.flatnonzero(matching(texts, OPENING))
+    # Beside a runner's plain lines, these are only what a test quotes.
+    if not len(openings) or matching(texts, BOUNDARY).any():
+        return None
+    following = texts[openings[0] :]
+    line = _get_first_line(following).decode(errors="replace")
+    example = re.split(OPENING, line)[0]
+    if len(example) > MAX_PREFIX:
+        return None
+    words = re.split(r" *[0-9]+", example)
+    prefix = "^" + r" *\d+".join(map(re.escape, words))
+    return prefix if matching(following[:SAMPLE], prefix).mean() > 0.5 else None
 
 
 def strip_times(texts: pa.Array, headers: list[Header]) -> pa.Array:

@@ -10,7 +10,7 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, unique
 from tracekit.base.statements import Assumed
-from tracekit.inputs.parse.runners.headers import BANNER, BOUNDARY
+from tracekit.inputs.parse.runners.headers import BANNER, BOUNDARY, OPENING
 from tracekit.inputs.parse.runners.output import RunnerOutput
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.runs.counters import TERM, Counter, read_counters
@@ -110,7 +110,8 @@ class LoggedTests:
         has_event = np.zeros(len(log), np.bool_)
         has_event[events.rows] = True
         is_ahead = log.scope.owns(log.numbers)
-        for is_awaited in (has_event, matching(log.texts, BOUNDARY), has_event)[stage:]:
+        is_boundary = matching(log.texts, f"{BOUNDARY}|{OPENING}")
+        for is_awaited in (has_event, is_boundary, has_event)[stage:]:
             rows = np.flatnonzero(is_awaited & is_ahead)
             if not len(rows):
                 break
