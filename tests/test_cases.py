@@ -26,9 +26,11 @@ def test_a_case(
     result = json.loads(capsys.readouterr().out or "{}")
     if "events" in case:
         assert result["trace"]["events"] == case["events"]
+    for run in result.get("runs") or [result]:
+        verdicts = {check["check"]: check["verdict"] for check in run.get("checks", ())}
+        for name, verdict in case.get("checks", {}).items():
+            assert verdicts.get(name) in _each(verdict), case["why"]
     found = {check["check"]: check for check in result.get("checks", ())}
-    for name, verdict in case.get("checks", {}).items():
-        assert name in found and found[name]["verdict"] in _each(verdict), case["why"]
     if found:
         codes = [
             *result["rests_on_codes"],
