@@ -139,6 +139,16 @@ def test_join_and_new_run_overrule():
     assert "run.log#2 Test (3A): case 2 passed" in text
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("term", "expected"), [(1, UNKNOWN), (5, VIOLATED)])
+def test_servers_that_go_on_are_shared_also_if_joining_is_only_implied(term, expected):
+    write(output(f"S0 leads {term} | S1 leads {term} / queued order=1"))
+    Path("proxy.log").write_text("listening\n")
+    lines = LINES["leads"]
+    assert tracekit.analyze("run.log", lines=lines, per="order").exit_code == expected
+    assert tracekit.analyze(["run.log", "proxy.log"], lines=lines).exit_code == expected
+
+
 def test_each_test_counts_its_own_lines():
     write(output("S0 leads 1 / S0 ran x | S1 leads 1 / S0 ran y / S1 ran y"))
     lines = [LINES["leads"], "{process} ran {command} => apply index={#}"]

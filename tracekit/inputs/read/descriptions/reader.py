@@ -124,8 +124,11 @@ def _read(
 
     events = translate(batches)
     tests = LoggedTests(log)
-    if not (description.has(NEW_RUN) or mapping.layout.is_joined):
-        counts_lines = COUNTER in description.references
+    counts_lines = COUNTER in description.references
+    has_declared_runs = description.has(NEW_RUN)
+    if mapping.layout.is_joined and not has_declared_runs:
+        tests.find_starts(events, counts_lines=counts_lines)
+    elif not has_declared_runs:
         if starts is None:
             starts = tests.split(events, counts_lines=counts_lines)
         reread = partial(reread, starts=starts)
@@ -144,7 +147,7 @@ def _read(
     late_lines = LateLines(log, events, fields.runs)
     own_events = late_lines.remove_certain(events)
     events_by_run = dict(split_runs(own_events, fields.runs, near_rows))
-    tests.find_several(own_events, fields.runs, is_declared=description.has(NEW_RUN))
+    tests.find_several(own_events, fields.runs, is_declared=has_declared_runs)
     for number, own in events_by_run.items():
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
         guesses.made += tails.offer(partial(_read_longer, reread, number, mapping))

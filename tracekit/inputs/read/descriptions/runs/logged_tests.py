@@ -49,16 +49,27 @@ class LoggedTests:
         self._first_rows = np.searchsorted(self.log.numbers, [test.first_line for test in tests])
 
     def split(self, events: Events, *, counts_lines: bool) -> Int64:
-        """Returns the first line of each run, or nothing if the log is one run.
-
-        counts_lines: whether the templates use ``{#}``, which may make indexes seem to go on.
-        """
+        """Returns the first line of each run, or nothing if the log is one run."""
         if self.log.scope.is_chunked and self._has_events_in_two_tests(events):
             evidence = "tests are told apart only in a log that is read whole"
             self.guesses.append(guess_shared_servers(evidence, READ_WHOLE))
         if self.output.has_runner and not self.output.announces_tests:
             evidence = "without -v, the runner does not show where a test begins"
             self.guesses.append(Guess(Assumed.READER, SHARED_SERVERS, evidence, "--join"))
+        starts = self.find_starts(events, counts_lines=counts_lines)
+        if Start.ANEW not in starts:
+            return np.zeros(0, np.int64)
+
+        chosen = "a test has its own servers if terms or indexes start over"
+        declare = "--join, if all tests share their servers"
+        self.guesses.append(Guess(Assumed.READER, chosen, "assumed", declare))
+        return concat(1, self.log.numbers[self._first_rows[starts >= Start.REPEATS]])
+
+    def find_starts(self, events: Events, *, counts_lines: bool) -> Int64:
+        """Returns each test's `Start`. Tests whose servers go on count as one from now on.
+
+        counts_lines: whether the templates use ``{#}``, which may make indexes seem to go on.
+        """
         if len(self._tests) < 2:
             return np.zeros(0, np.int64)
 
@@ -71,13 +82,7 @@ class LoggedTests:
         starts = np.array(judge_starts(counters, bounds, has_restarts=has_restarts))
         has_events = np.diff(np.searchsorted(np.sort(events.rows), bounds)) > 0
         self._possible_starts = self._first_rows[(starts != Start.SAME) & has_events]
-        if Start.ANEW not in starts:
-            return np.zeros(0, np.int64)
-
-        chosen = "a test has its own servers if terms or indexes start over"
-        declare = "--join, if all tests share their servers"
-        self.guesses.append(Guess(Assumed.READER, chosen, "assumed", declare))
-        return concat(1, self.log.numbers[self._first_rows[starts >= Start.REPEATS]])
+        return starts
 
     def _skip_shutdowns(self, counters: Iterable[Counter]) -> None:
         """Gives each test what its servers print between ``... Passed`` and the next banner."""
