@@ -37,15 +37,24 @@ class Note:
 
 @immutable_value
 class Quote:
-    """A line of a log, which stands for all that differ from it only in their numbers.
+    """A line of a log, which stands for `count` lines that differ from it only in their numbers.
 
     Attributes
     ----------
     role: ``repeated`` since progress stopped, ``rare`` and logged there, the ``last`` of a silent
         process, the one ``before`` a panic, part of a ``panic``, a frame at which
-        goroutines are ``blocked``, or the ``tester``'s verdict.
+        goroutines are ``blocked``, the ``tester``'s verdict, or an ``error``.
     source, last_source: the places of this line and of the last one like it.
     processes: who logged them, as far as that is known.
+    first_ns, last_ns: the first and the last time as they are written, or 0.
+    first: the first such line in its log, if this is the last one.
+    details: the lines of its stack trace that say most.
+    log, others: the name of its log, and the other logs that have such a line.
+    shape: its words, and on a second line those of its root cause.
+    order: larger for a later line.
+    is_recent: whether it is among the last lines of a log.
+    complains: whether it has words of failure, an exception or the level of an error.
+    is_minor: whether it is unlikely to matter, as a warning at start-up is.
     """
 
     role: str
@@ -54,6 +63,37 @@ class Quote:
     last_source: str
     count: int = 1
     processes: tuple[str, ...] = ()
+    _: KW_ONLY
+    first_ns: int = 0
+    last_ns: int = 0
+    first: Quote | None = None
+    details: tuple[Quote, ...] = ()
+    log: str = ""
+    others: tuple[str, ...] = ()
+    shape: str = ""
+    order: int = 0
+    is_recent: bool = False
+    complains: bool = False
+    is_minor: bool = False
+
+    def resembles(self, other: Quote) -> bool:
+        """Whether two lines differ in a word or two, such as the name of a peer or a thread."""
+        words = set(self.shape.split())
+        other_words = set(other.shape.split())
+        shared = len(words & other_words)
+        different = len(words ^ other_words)
+        return shared > 2 and different <= max(2, shared // 3)
+
+    def to_json(self) -> dict[str, Any]:
+        """Its part of the JSON contract."""
+        return {
+            "role": self.role,
+            "text": self.text,
+            "source": self.source,
+            "last_source": self.last_source,
+            "count": self.count,
+            "processes": list(self.processes),
+        }
 
 
 @immutable_value
@@ -117,7 +157,7 @@ class Stall:
 
     def to_json(self) -> dict[str, Any]:
         """Its part of the JSON contract."""
-        return asdict(self, dict_factory=_with_lists) | {"state": str(self.state)}
+        return _as_json(self) | {"state": str(self.state)}
 
 
 @immutable_value
@@ -156,7 +196,12 @@ class Outage:
 
     def to_json(self) -> dict[str, Any]:
         """Its part of the JSON contract."""
-        return asdict(self, dict_factory=_with_lists) | {"duration_ns": self.duration_ns}
+        return _as_json(self) | {"duration_ns": self.duration_ns}
+
+
+def _as_json(story: Stall | Outage) -> dict[str, Any]:
+    quotes = [quote.to_json() for quote in story.quotes]
+    return asdict(story, dict_factory=_with_lists) | {"quotes": quotes}
 
 
 def _with_lists(fields: list[tuple[str, Any]]) -> dict[str, Any]:

@@ -57,18 +57,13 @@ GO_REMARK = r"^\s+\w+\.go:\d+: "
 GIVES_REASON = r"(?i)\berr(?:or)?[=:]|exception|caused by"
 TESTER_SHAPE = re.compile(r"(?:TEST )?(?:FAIL|PASS)\b|exit status|$")
 """Matches the shape of a tester's verdict, which is no evidence, and one without words."""
-ERROR_SHAPE = (
-    r"\b(?:ERR|ERRO|ERROR|FATAL|PANIC|SEVERE|CRITICAL)\b|level (?:error|fatal|panic)"
-    r"|^E |\w(?:Exception|Error)\b"
-)
-FAILURE_SHAPE = (
-    r"(?i)\b(?:fail(?!over)|abort|error(?! nil| null)|reject|refus|den[yi]"
-    r"|cannot|can t\b|could ?n|unable"
-    r"|mismatch|conflict(?!\w*(?:index|term))|invalid|unreach|unavail|corrupt|inconsisten|exceed)"
+REFUSAL_SHAPE = (
+    r"(?i)\b(?:fail(?:$|[^o])|abort|reject|refus|den[yi]|can t\b|could ?n|unable"
+    r"|mismatch|conflict(?:s|ed|ing)?\b|invalid|unreach|unavail|corrupt|inconsisten|exceed)"
 )
 NEGATIVE_SHAPE = (
     r"(?i)\b(?:not|no|(?:success|ok|result|\w*granted) false"
     r"|still|stale|timed? out|retry\w*|lost|ignor\w+|drop\w*)\b"
     r"|(?-i:n t\b)|\bwarn"
 )
-"""These three match shapes, which have only a line's words, from the worst to the mildest."""
+"""These two match shapes, which have only a line's words."""

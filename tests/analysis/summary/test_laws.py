@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from tests.analysis.summary.support import stamp, summarize, write
-from tracekit.analysis.summary import tally
+from tracekit.analysis.summary import digest
 from tracekit.analysis.summary.layout import lay_out
 from tracekit.analysis.summary.model import Part
 from tracekit.analysis.summary.unread import summarize_files
@@ -109,7 +109,7 @@ def test_any_lines_give_printable_text_that_fits(seed):
 @pytest.mark.slow
 def test_an_early_error_outlasts_more_shapes_than_are_kept(monkeypatch):
     monkeypatch.setattr(pieces, "PIECE", 8000)
-    monkeypatch.setattr(tally, "MAX_GROUPS", 5)
+    monkeypatch.setattr(digest, "MAX_GROUPS", 5)
     draw = random.Random(1)
     chatter = ["INFO " + "".join(draw.choices("ghijklmn", k=9)) for _ in range(1500)]
     (error,) = summarize(stamp(["ERROR disk is full", *chatter])).parts[Part.ERRORS]

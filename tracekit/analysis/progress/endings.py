@@ -14,7 +14,7 @@ from dataclasses import replace
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.analysis.stall import Quote, Stall, State
-from tracekit.analysis.summary.model import TROUBLE, Citation, LogSummary, Part
+from tracekit.analysis.summary.model import TROUBLE, LogSummary, Part
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.words import shorten_within
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
@@ -94,7 +94,7 @@ def remark_on(summary: LogSummary | None, logs: Logs | None = None) -> Stall | N
     )
 
 
-def _quote_error(error: Citation, logs: Logs | None) -> list[Quote]:
+def _quote_error(error: Quote, logs: Logs | None) -> list[Quote]:
     role = "repeated" if error.count >= MIN_REPEATS else "rare"
     quotes = [_as_quote(role, error.first or error, error)]
     quotes += [_as_quote(role, cause, cause) for cause in error.details]
@@ -102,7 +102,7 @@ def _quote_error(error: Citation, logs: Logs | None) -> list[Quote]:
     return [replace(quote, count=error.count, processes=writers) for quote in quotes]
 
 
-def _as_quote(role: str, first: Citation, last: Citation) -> Quote:
+def _as_quote(role: str, first: Quote, last: Quote) -> Quote:
     return Quote(role, shorten_within(first.text, MAX_QUOTED), first.source, last.source)
 
 

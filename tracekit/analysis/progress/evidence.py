@@ -9,15 +9,13 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import (
-    ERROR,
-    FAILURE,
     MAX_REPEATED,
     NEARBY,
-    NEGATIVE,
-    ROUTINE,
     Lead,
-    Tally,
     choose,
+    find_all,
+    find_rare,
+    find_repeated,
     quote,
 )
 from tracekit.analysis.progress.overdue import MIN_ROUNDS, Overdue
@@ -26,6 +24,7 @@ from tracekit.base.arrays import Int64, concat, isin
 from tracekit.checks.rules.pieces import name_processes
 from tracekit.checks.rules.work import NO_EVENT
 from tracekit.english.labels import BEFORE_PEER_NUMBER
+from tracekit.inputs.lines.levels import Gravity
 
 MAX_SUSPECTS = 9
 MAX_SILENT = 2
@@ -85,8 +84,9 @@ def choose_quotes(root: Overdue, logs: Logs, bystanders: Collection[str]) -> lis
     leads = leads or choose_without(())
     rare = [lead for log in own_logs for lead in _find_rare(root, log)]
     if leads or last_lines:
-        least = FAILURE if any(lead.gravity >= FAILURE for lead in leads) else ROUTINE
-        rare = [lead for lead in rare if lead.is_new and lead.gravity >= least]
+        rare = [lead for lead in rare if lead.is_new]
+    if any(lead.has_failed for lead in leads):
+        rare = [lead for lead in rare if lead.has_failed]
     shown = {line.source for line in last_lines}
     once = choose((lead for lead in rare if lead.quote.source not in shown), 1)
     failures = _quote_events(wait.failures, root, logs)
@@ -100,8 +100,8 @@ def _quote_events(rows: Int64, root: Overdue, logs: Logs) -> list[Quote]:
     for log in dict.fromkeys(map(logs.of, names)):
         if log and log.text:
             stretch, _ = log.since(root.since)
-            tally = Tally(stretch, 0, isin(stretch.rows, rows))
-            leads += tally.find_all("repeated" if len(rows) > 1 else "rare")
+            role = "repeated" if len(rows) > 1 else "rare"
+            leads += find_all(stretch, isin(stretch.rows, rows), role)
     return [lead.quote for lead in choose(leads, MAX_FAILED)]
 
 
@@ -111,8 +111,8 @@ def _quote_complaints(root: Overdue) -> list[Quote]:
 
     stretch, start = root.log.since(root.since)
     is_about_owner = stretch.search(token(root.owner)) & stretch.writers.among(root.wait.waits_for)
-    leads = Tally(stretch, start, is_about_owner | ~stretch.writers.present).find_repeated(())
-    return [lead.quote for lead in choose(leads, 1) if lead.gravity >= FAILURE]
+    leads = find_repeated(stretch, start, is_about_owner | ~stretch.writers.present)
+    return [lead.quote for lead in choose(leads, 1) if lead.has_failed]
 
 
 def _find_repeated(
@@ -133,16 +133,13 @@ def _find_repeated(
 
     # The cause may have begun after the last finished work, but long before more was asked for.
     healthy = start if root.moved == NO_EVENT else _locate_last_progress(root, log)
-    since_healthy = Tally(stretch, start, is_wanted, healthy)
     if spared:
-        return list(since_healthy.find_repeated(wait.waits_for))
+        return list(find_repeated(stretch, start, is_wanted, wait.waits_for, healthy))
     # The routine lines of an idle cluster begin there too, so that adds only failures.
-    leads = list(Tally(stretch, start, is_wanted).find_repeated(wait.waiting))
-    known = {lead.shape for lead in leads}
-    earlier = [
-        lead for lead in since_healthy.find_repeated(wait.waiting) if lead.shape not in known
-    ]
-    return [*leads, *(lead for lead in earlier if lead.gravity >= FAILURE)]
+    leads = list(find_repeated(stretch, start, is_wanted, wait.waiting))
+    known = {lead.group for lead in leads}
+    earlier = find_repeated(stretch, start, is_wanted, wait.waiting, healthy)
+    return leads + [lead for lead in earlier if lead.has_failed and lead.group not in known]
 
 
 def _locate_last_progress(root: Overdue, log: RunLog) -> int:
@@ -163,19 +160,19 @@ def _choose_repeated(
         if root.is_confirmed and re.search(wait.named_by, lead.quote.text):
             return True
         if wait.own_step:  # A server that has all that it needs is not held up by its messages.
-            least = NEGATIVE if re.search(wait.own_step, lead.shape) else ERROR
-            return lead.gravity >= least
+            is_own_step = re.search(wait.own_step, lead.quote.shape)
+            return lead.gravity >= (Gravity.NEGATIVE if is_own_step else Gravity.ERROR)
         if lead.is_event:
-            return lead.gravity >= FAILURE and not has_absent_peers
+            return lead.has_failed and not has_absent_peers
         is_by_needed = set(lead.quote.processes).issubset(needed)
-        if lead.gravity == NEGATIVE:
+        if lead.gravity == Gravity.NEGATIVE:
             return lead.is_new or lead.quote.count >= MIN_ROUNDS
-        if lead.gravity == ROUTINE:
-            return lead.is_new and is_by_needed and " " in lead.shape and not has_absent_peers
+        if lead.gravity == Gravity.ROUTINE:
+            return lead.is_new and is_by_needed and " " in lead.quote.shape and not has_absent_peers
         return True
 
     chosen = choose(filter(is_telling, leads), MAX_REPEATED)
-    bad = [lead for lead in chosen if lead.gravity > ROUTINE]
+    bad = [lead for lead in chosen if lead.gravity > Gravity.ROUTINE]
     return bad if len(bad) > 1 or (bad and not root.is_long) else chosen
 
 
@@ -184,13 +181,13 @@ def _find_rare(root: Overdue, log: RunLog) -> Iterator[Lead]:
     stretch, start = log.since(root.since)
     moved = _locate_last_progress(root, log)
     is_by_waiter = stretch.writers.among(root.wait.waiting) | ~stretch.subjects.present
-    tally = Tally(stretch, max(start - NEARBY, moved), is_by_waiter & (stretch.rows < 0))
+    is_wanted = is_by_waiter & (stretch.rows < 0)
     is_disturbed = root.undisturbed != root.since
-    for lead in tally.find_rare(start + NEARBY):
+    for lead in find_rare(stretch, max(start - NEARBY, moved), start + NEARBY, is_wanted):
         # Among faults, or before any work was done, much is rare by chance.
-        if is_disturbed and lead.gravity < ERROR:
+        if is_disturbed and lead.gravity < Gravity.ERROR:
             continue
-        if lead.gravity >= FAILURE or (lead.quote.processes and root.moved >= 0):
+        if lead.has_failed or (lead.quote.processes and root.moved >= 0):
             yield lead
 
 

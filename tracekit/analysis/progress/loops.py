@@ -11,10 +11,10 @@ import numpy as np
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.stretch import Stretch
-from tracekit.analysis.summary.complaints import find_complaints
 from tracekit.base.arrays import Int64, unique
 from tracekit.english import trouble
 from tracekit.english.trouble import SOUNDS_BAD
+from tracekit.inputs.lines.gravity import find_complaints
 from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import server
@@ -138,7 +138,10 @@ def _find_loops(
         least_ns = server.SHUTDOWN_NS
 
     codes = stretch.shapes.codes
-    errors = heads[find_complaints(stretch.table.texts.take(heads), SOUNDS_BAD)]
+    errors = heads[
+        find_complaints(stretch.table.take(heads), SOUNDS_BAD)
+        | (stretch.table.take(heads).levels >= 4)
+    ]
     errors = errors[stretch.rows[errors] < 0]
     errors = errors[~stretch.subjects.among(excused)[errors]]
     for code in np.flatnonzero(np.bincount(codes[errors]) >= MIN_LINES):

@@ -62,10 +62,7 @@ def _find_death_in(log: RunLog) -> Stall | None:
     if panic.is_hang:
         start = int(stretch.numbers[panic.at])
         dump = log.text.between(start, start + MAX_DUMP).whole()
-        quotes += [
-            Quote("blocked", one.text, one.source, one.source, one.count)
-            for one in find_blocked(dump)
-        ]
+        quotes += find_blocked(dump)
         summary = "The program hung until its runtime stopped it."
     return Stall(
         state=State.STUCK if len(log.rows) and not panic.is_starting else State.SUSPECTED,

@@ -4,8 +4,8 @@ It quotes lines, with counts and times, and interprets nothing. English words on
 the lines, so a summary never decides a verdict.
 
     model.py        what a summary holds
-    complaints.py   finds the lines that report a failure
-    tally.py        counts the entries of one log by shape, in one pass
+    tally.py        counts lines by shape before a point and after it, also for stalls and outages
+    digest.py       counts the entries of one log by shape, in one pass
     testers.py      finds a tester's verdict, and its reason
     panics.py       finds a panic's message and frames, and the blocked goroutines of a dump
     one_log.py      quotes the lines of one log

@@ -19,15 +19,18 @@ from itertools import chain, islice
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.summary.model import Citation, LogSummary, Part
+from tracekit.analysis.stall import Quote
+from tracekit.analysis.summary.digest import count_entries
+from tracekit.analysis.summary.model import LogSummary, Part
 from tracekit.analysis.summary.one_log import CountedLog
-from tracekit.analysis.summary.tally import Gravity, count_entries, find_ends
+from tracekit.analysis.summary.tally import Tally
 from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.inputs.lines.levels import Gravity
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.parse.values import Values
 
 MAX_LOGS = 200
-MAX_CITED = 12
+MAX_QUOTES = 12
 MAX_COMPARED = 60
 MAX_PANICS = 3
 MAX_LOOPS = 3
@@ -57,7 +60,7 @@ def summarize_shapes(texts: Mapping[str, Text], wanted: Collection[str]) -> LogS
     ranked = _sort(np.flatnonzero(is_wanted), -shapes.near_end)
     errors = [
         replace(one, is_recent=True, complains=True)
-        for one in shapes.cite_distinct(ranked, set())[:MAX_LOOPS]
+        for one in shapes.quote_distinct(ranked, set())[:MAX_LOOPS]
     ]
     return _assemble(texts, logs, {Part.ERRORS: errors})
 
@@ -66,17 +69,17 @@ def _count(texts: Mapping[str, Text], harmless: Mapping[str, Int64]) -> list[Cou
     logs = []
     for name, text in islice(texts.items(), MAX_LOGS):
         ordered = text.oldest_first()
-        if tally := count_entries(ordered, harmless.get(name, NO_LINES)):
-            logs.append(CountedLog(name, ordered, tally))
+        if digest := count_entries(ordered, harmless.get(name, NO_LINES)):
+            logs.append(CountedLog(name, ordered, digest))
     return logs
 
 
 def _assemble(
-    texts: Mapping[str, Text], logs: Sequence[CountedLog], parts: Mapping[Part, list[Citation]]
+    texts: Mapping[str, Text], logs: Sequence[CountedLog], parts: Mapping[Part, list[Quote]]
 ) -> LogSummary:
     lengths: dict[str, int] = {}
     for log in logs:
-        lengths[log.text.file] = max(lengths.get(log.text.file, 0), log.tally.last_line)
+        lengths[log.text.file] = max(lengths.get(log.text.file, 0), log.digest.last_line)
     return LogSummary(
         files=tuple(dict.fromkeys(text.file for text in texts.values())),
         lines=sum(lengths.values()),
@@ -92,25 +95,25 @@ def _without_passed(logs: list[CountedLog]) -> list[CountedLog]:
     return [] if len(others) == len(logs) - 1 and not has_other_run else others
 
 
-def _choose_parts(logs: Sequence[CountedLog]) -> dict[Part, list[Citation]]:
+def _choose_parts(logs: Sequence[CountedLog]) -> dict[Part, list[Quote]]:
     shapes = _Shapes(logs)
-    tests = _merge_equal(one for log in logs for one in log.cite_failed_tests())
+    tests = _merge_equal(one for log in logs for one in log.quote_failed_tests())
     of_tests = {line.source for one in tests for line in one.details}
-    panics = [one for one in shapes.cite_panics() if one.source not in of_tests]
-    blocked = next(filter(None, map(CountedLog.cite_blocked, logs)), [])
+    panics = [one for one in shapes.quote_panics() if one.source not in of_tests]
+    blocked = next(filter(None, map(CountedLog.quote_blocked, logs)), [])
     shown = {line.source for one in (*tests, *panics) for line in (one, *one.details)}
 
     gravity = shapes.gravity
     is_error = (gravity >= Gravity.FAILURE) & (gravity <= Gravity.FATAL)
     is_error |= (gravity == Gravity.COMPLAINT) & shapes.is_recent
     return {
-        Part.TEST: tests[:MAX_CITED],
+        Part.TEST: tests[:MAX_QUOTES],
         Part.PANIC: panics,
         Part.BLOCKED: blocked,
         Part.LAST: _choose_last(logs, shown),
-        Part.ERRORS: shapes.cite_trouble(is_error, shown),
-        Part.WARNINGS: shapes.cite_trouble(gravity == Gravity.WARNING, shown),
-        Part.REPEATED: shapes.cite_distinct(shapes.rank_repeated(), shown),
+        Part.ERRORS: shapes.quote_trouble(is_error, shown),
+        Part.WARNINGS: shapes.quote_trouble(gravity == Gravity.WARNING, shown),
+        Part.REPEATED: shapes.quote_distinct(shapes.rank_repeated(), shown),
     }
 
 
@@ -125,7 +128,7 @@ class _Shapes:
         self._row_of = np.concatenate([np.arange(len(log.counts)) for log in logs])
         self._first = np.concatenate([first for first, _, _ in moments])
         self._last = np.concatenate([last for _, last, _ in moments])
-        self.words = Values.of_texts(pa.concat_tables(log.tally.groups for log in logs)["shape"])
+        self.words = Values.of_texts(pa.concat_tables(log.digest.groups for log in logs)["shape"])
         self._shape_of = self.words.codes.astype(np.int64)
 
         self.first = self._combine(np.minimum, [self._first])
@@ -140,7 +143,7 @@ class _Shapes:
 
     def _combine(self, operation: np.ufunc, by_log: Sequence[Int64 | Bool]) -> Int64:
         order = order_by(self._shape_of)
-        starts, _ = find_ends(self._shape_of[order])
+        starts = Tally(self._shape_of[order]).first
         combined: Int64 = operation.reduceat(np.concatenate(by_log).astype(np.int64)[order], starts)
         return combined
 
@@ -166,39 +169,39 @@ class _Shapes:
         commonest = _sort(shapes, self.is_aside, -self.near_end)
         return _alternate(commonest, _sort(shapes, self.is_aside, -self.first))
 
-    def cite_trouble(self, is_wanted: Bool, shown: set[str]) -> list[Citation]:
+    def quote_trouble(self, is_wanted: Bool, shown: set[str]) -> list[Quote]:
         """Quotes some errors or warnings, the most telling first."""
         is_early_warning = (self.gravity == Gravity.WARNING) & ~self.is_recent
         is_minor = self.is_aside | (self.gravity == Gravity.COMPLAINT) | is_early_warning
-        major = self.cite_distinct(self._rank_trouble(is_wanted & ~is_minor), shown)
+        major = self.quote_distinct(self._rank_trouble(is_wanted & ~is_minor), shown)
         minor = self._rank_trouble(is_wanted & is_minor & ~self.is_aside)
         minor += self._rank_trouble(is_wanted & self.is_aside)
-        others = [replace(one, is_minor=True) for one in self.cite_distinct(minor, shown)]
-        return (major + others)[:MAX_CITED]
+        others = [replace(one, is_minor=True) for one in self.quote_distinct(minor, shown)]
+        return (major + others)[:MAX_QUOTES]
 
-    def cite_distinct(self, shapes: Iterable[int], shown: set[str]) -> list[Citation]:
+    def quote_distinct(self, shapes: Iterable[int], shown: set[str]) -> list[Quote]:
         """Quotes the first of some shapes. Those that resemble an earlier one come last."""
-        distinct: list[Citation] = []
+        distinct: list[Quote] = []
         similar = []
         for shape in shapes:
             log, row = self._find_latest(shape)
-            one = self._for_all_logs(log.cite(row), shape)
+            one = self._for_all_logs(log.quote(row), shape)
             if not one.shape.strip() or one.source in shown:
                 continue
-            if any(_resembles(one, earlier) for earlier in distinct):
+            if any(map(one.resembles, distinct)):
                 similar.append(replace(one, is_minor=True))
             else:
                 distinct.append(one)
-            if len(distinct) == MAX_CITED:
+            if len(distinct) == MAX_QUOTES:
                 break
-        return (distinct + similar)[:MAX_CITED]
+        return (distinct + similar)[:MAX_QUOTES]
 
-    def cite_panics(self) -> list[Citation]:
+    def quote_panics(self) -> list[Quote]:
         """Quotes some panics."""
         panics = []
         for shape in self._rank_trouble(self.gravity == Gravity.PANIC)[:MAX_PANICS]:
             log, row = self._find_latest(shape)
-            panics.append(self._for_all_logs(log.cite_panic(row), shape))
+            panics.append(self._for_all_logs(log.quote_panic(row), shape))
         return panics
 
     def _find_latest(self, shape: int) -> tuple[CountedLog, int]:
@@ -207,17 +210,17 @@ class _Shapes:
         latest = groups[np.argmax(self._last[groups] >= self.last[shape] - SAME_MOMENT_NS)]
         return self._logs[self._log_of[latest]], int(self._row_of[latest])
 
-    def _for_all_logs(self, citation: Citation, shape: int) -> Citation:
+    def _for_all_logs(self, quote: Quote, shape: int) -> Quote:
         groups = np.flatnonzero(self._shape_of == shape)
         earliest = groups[np.argmin(self._first[groups])]
         latest = groups[np.argmax(self._last[groups])]
         names = (self._logs[log].name for log in self._log_of[groups])
         return replace(
-            citation,
+            quote,
             count=int(self.counts[shape]),
             first_ns=int(self._logs[self._log_of[earliest]].first_ns[self._row_of[earliest]]),
             last_ns=int(self._logs[self._log_of[latest]].last_ns[self._row_of[latest]]),
-            others=tuple(name for name in names if name != citation.log),
+            others=tuple(name for name in names if name != quote.log),
             order=int(self.last[shape]),
             is_recent=bool(self.is_recent[shape]),
         )
@@ -232,27 +235,20 @@ def _alternate(one: list[int], other: list[int]) -> list[int]:
     return list(dict.fromkeys(chain.from_iterable(zip(one, other, strict=True))))
 
 
-def _resembles(one: Citation, other: Citation) -> bool:
-    """Whether two lines differ in one word only, which is often the name of a peer or a key."""
-    words = set(one.shape.split())
-    other_words = set(other.shape.split())
-    return len(words ^ other_words) <= 2 < len(words & other_words)
-
-
-def _choose_last(logs: Sequence[CountedLog], shown: set[str]) -> list[Citation]:
+def _choose_last(logs: Sequence[CountedLog], shown: set[str]) -> list[Quote]:
     """Each log's last line. Those that end first and last lead. A single log gets several."""
     if len(logs) == 1:
-        lines = logs[0].cite_last(LAST_LINES, shown)
+        lines = logs[0].quote_last(LAST_LINES, shown)
         return [replace(line, order=-number) for number, line in enumerate(lines)]
-    lines = _merge_equal(line for log in logs for line in log.cite_last(1, shown))
+    lines = _merge_equal(line for log in logs for line in log.quote_last(1, shown))
     lines.sort(key=lambda line: line.order)
     return lines[-1:] + lines[:-1]
 
 
-def _merge_equal(citations: Iterable[Citation]) -> list[Citation]:
+def _merge_equal(quotes: Iterable[Quote]) -> list[Quote]:
     """Quotes a line once if several logs have its words at about the same time."""
-    merged: list[Citation] = []
-    for one in citations:
+    merged: list[Quote] = []
+    for one in quotes:
         for at, earlier in enumerate(merged):
             has_same_words = _words_of(one) == _words_of(earlier) and one.log != earlier.log
             if has_same_words and abs(one.order - earlier.order) <= SAME_MOMENT_NS:
@@ -263,7 +259,5 @@ def _merge_equal(citations: Iterable[Citation]) -> list[Citation]:
     return merged
 
 
-def _words_of(citation: Citation) -> object:
-    return citation.shape or [
-        line.text.partition(" (")[0] for line in (citation, *citation.details)
-    ]
+def _words_of(quote: Quote) -> object:
+    return quote.shape or [line.text.partition(" (")[0] for line in (quote, *quote.details)]

@@ -12,7 +12,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from tracekit.analysis.summary.model import TROUBLE, Citation, LogSummary, Part
+from tracekit.analysis.stall import Quote
+from tracekit.analysis.summary.model import TROUBLE, LogSummary, Part
 from tracekit.base.locations import parse_place
 from tracekit.base.spelling import common_prefix
 from tracekit.base.words import clean, count, shorten_within
@@ -38,12 +39,12 @@ TURNS = {
     Part.WARNINGS: (1, 1, 2, 4, 6),
     Part.REPEATED: (1, 2, 4, 5),
 }
-"""For each part, the turn in which each of its citations may take rows."""
+"""For each part, the turn in which each of its quotes may take rows."""
 LAST_TURN = 6
 MINOR_WAITS = 3
 ALIKE = "Lines that differ only in numbers count as one."
 
-Blocks = dict[tuple[Part, Citation], list[str]]
+Blocks = dict[tuple[Part, Quote], list[str]]
 
 
 def lay_out(summary: LogSummary, width: int, rows: int | None = ROWS) -> list[str]:
@@ -53,15 +54,15 @@ def lay_out(summary: LogSummary, width: int, rows: int | None = ROWS) -> list[st
     if rows is None:
         blocks = {
             (part, one): wording.wrap(one, width, WHOLE)
-            for part, citations in summary.parts.items()
-            for one in citations
+            for part, quotes in summary.parts.items()
+            for one in quotes
         }
     else:
         blocks = _fit(summary, wording, width, rows - 1)
 
     lines = []
-    for part, citations in summary.parts.items():
-        own = [row for one in in_order(citations) for row in blocks.get((part, one), ())]
+    for part, quotes in summary.parts.items():
+        own = [row for one in in_order(quotes) for row in blocks.get((part, one), ())]
         lines += [f"{'' if at else part:<{LABEL}}{row}" for at, row in enumerate(own)]
     hints = [f"Not read: the last {count(summary.unread, 'log')}."] if summary.unread else []
     if any(one.count > 1 or one.others for part, one in blocks if part is not Part.BLOCKED):
@@ -72,9 +73,9 @@ def lay_out(summary: LogSummary, width: int, rows: int | None = ROWS) -> list[st
     return lines + [" " * LABEL + row for row in textwrap.wrap(" ".join(hints), width)]
 
 
-def in_order(citations: Iterable[Citation]) -> list[Citation]:
-    """Sorts the citations of a part for reading, the latest last."""
-    return sorted(citations, key=lambda one: one.order)
+def in_order(quotes: Iterable[Quote]) -> list[Quote]:
+    """Sorts the quotes of a part for reading, the latest last."""
+    return sorted(quotes, key=lambda one: one.order)
 
 
 def _fit(summary: LogSummary, wording: Wording, width: int, room: int) -> Blocks:
@@ -121,17 +122,17 @@ def _without_repeats(blocks: Blocks, wording: Wording, width: int) -> Blocks:
 
 
 class Wording:
-    """Words the counts, times and places of a summary's citations."""
+    """Words the counts, times and places of a summary's quotes."""
 
     def __init__(self, summary: LogSummary) -> None:
-        citations = [one for own in summary.parts.values() for one in own]
-        self._last_day = max((one.last_ns // DAY for one in citations), default=0)
+        quotes = [one for own in summary.parts.values() for one in own]
+        self._last_day = max((one.last_ns // DAY for one in quotes), default=0)
         self._names = abbreviate(summary.files)
-        logs = {log for one in citations for log in (one.log, *one.others)}
+        logs = {log for one in quotes for log in (one.log, *one.others)}
         self._containers = {log: log.partition(" in ")[0] for log in logs - {"", *summary.files}}
         self._names |= abbreviate(sorted(set(self._containers.values())))
 
-    def when(self, one: Citation) -> str:
+    def when(self, one: Quote) -> str:
         """Returns ``48 × 07:18:39 to 07:18:57``. Times before the last day get their date."""
         times = [ns for ns in (one.first_ns, one.last_ns) if ns > 0]
         days = {ns // DAY for ns in times}
@@ -151,13 +152,13 @@ class Wording:
         period = " to ".join(spelled)
         return f"{one.count:,} × {period}".strip() if one.count > 1 else period
 
-    def where(self, one: Citation) -> str:
+    def where(self, one: Quote) -> str:
         """Returns ``n1.log:7``, and the other logs that have such a line."""
         file, number = parse_place(one.source)
         others = [count(len(one.others), "more log")] if len(one.others) > 1 else one.others
         return " and ".join([f"{self._name(file)}:{number}", *map(self._name, others)])
 
-    def what(self, one: Citation) -> str:
+    def what(self, one: Quote) -> str:
         """Returns the line, after the name of its container if its file has several."""
         return f"{self._name(one.log)} | {one.text}" if one.log in self._containers else one.text
 
@@ -165,8 +166,8 @@ class Wording:
         name = self._containers.get(log, log)
         return self._names.get(name, name)
 
-    def wrap(self, one: Citation, width: int, most: int) -> list[str]:
-        """Returns the rows of a citation. Each of its lines takes `most` rows at most."""
+    def wrap(self, one: Quote, width: int, most: int) -> list[str]:
+        """Returns the rows of a quote. Each of its lines takes `most` rows at most."""
         when = self.when(one)
         lead = when if when.endswith("×") or not when else f"{when} "
         rows = _wrap(lead, self.what(one), self.where(one), width, most)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from enum import StrEnum
 
+from tracekit.analysis.stall import Quote
 from tracekit.base.immutable import immutable_value
 
 
@@ -26,53 +27,19 @@ TROUBLE = (Part.TEST, Part.PANIC, Part.BLOCKED, Part.ERRORS, Part.WARNINGS)
 
 
 @immutable_value
-class Citation:
-    """A quoted line. It is the last of `count` lines with the same words.
-
-    Attributes
-    ----------
-    source: its ``file:line``.
-    first_ns, last_ns: the first and the last time as they are written, or 0.
-    first: the first such line in its log.
-    details: the lines of its stack trace that say most.
-    log, others: the name of its log, and the other logs that have such a line.
-    shape: its words, and on a second line those of its root cause.
-    order: larger for a later line.
-    is_recent: whether it is among the last lines of a log.
-    complains: whether it has words of failure, an exception or the level of an error.
-    is_minor: whether it is unlikely to matter, as a warning at start-up is.
-    """
-
-    text: str
-    source: str
-    count: int = 1
-    first_ns: int = 0
-    last_ns: int = 0
-    first: Citation | None = None
-    details: tuple[Citation, ...] = ()
-    log: str = ""
-    others: tuple[str, ...] = ()
-    shape: str = ""
-    order: int = 0
-    is_recent: bool = False
-    complains: bool = False
-    is_minor: bool = False
-
-
-@immutable_value
 class LogSummary:
     """The lines of some logs that are most likely to say what went wrong.
 
     Attributes
     ----------
     files, lines: the files, and how many of their lines were read.
-    parts: the citations of each part that has any, the most telling first.
+    parts: the quotes of each part that has any, the most telling first.
     unread: how many logs were left out, because there were too many.
     """
 
     files: tuple[str, ...]
     lines: int
-    parts: Mapping[Part, tuple[Citation, ...]]
+    parts: Mapping[Part, tuple[Quote, ...]]
     unread: int = 0
 
     def __bool__(self) -> bool:
@@ -84,8 +51,8 @@ class LogSummary:
             self, parts={part: own for part, own in self.parts.items() if part in wanted}
         )
 
-    def where(self, is_wanted: Callable[[Citation], bool]) -> LogSummary:
-        """Returns some of the citations."""
+    def where(self, is_wanted: Callable[[Quote], bool]) -> LogSummary:
+        """Returns some of the quotes."""
         parts = {part: tuple(filter(is_wanted, own)) for part, own in self.parts.items()}
         return replace(self, parts={part: own for part, own in parts.items() if own})
 

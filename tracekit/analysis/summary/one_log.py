@@ -9,7 +9,8 @@ from functools import cached_property
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.analysis.summary.model import Citation
+from tracekit.analysis.stall import Quote
+from tracekit.analysis.summary.digest import Digest, column
 from tracekit.analysis.summary.panics import (
     MAX_DUMP,
     MAX_STACK,
@@ -17,7 +18,6 @@ from tracekit.analysis.summary.panics import (
     quote_frame,
     read_stack,
 )
-from tracekit.analysis.summary.tally import Gravity, Tally, column
 from tracekit.analysis.summary.testers import (
     MAX_FAILURES,
     ends_with_pass,
@@ -26,7 +26,8 @@ from tracekit.analysis.summary.testers import (
 )
 from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by
 from tracekit.english import trouble
-from tracekit.inputs.lines.levels import Level
+from tracekit.inputs.lines.gravity import find_complaints
+from tracekit.inputs.lines.levels import Gravity, Level
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.lines.times import in_order
@@ -44,7 +45,7 @@ MAX_STACK_LINES = 4
 
 
 class CountedLog:
-    """A log and its tally. A *row* is one of the tally's groups.
+    """A log and its digest. A *row* is one of the digest's groups.
 
     Attributes
     ----------
@@ -52,23 +53,23 @@ class CountedLog:
     first_ns, last_ns: the times of each row's first and last head as they are written, or 0.
     """
 
-    def __init__(self, name: str, text: Text, tally: Tally) -> None:
+    def __init__(self, name: str, text: Text, digest: Digest) -> None:
         self.name = name
         self.text = text
-        self.tally = tally
-        self.gravity = column(tally.groups, "gravity")
-        self.counts = column(tally.groups, "count")
-        self._complains = column(tally.groups, "complains") > 0
+        self.digest = digest
+        self.gravity = column(digest.groups, "gravity")
+        self.counts = column(digest.groups, "count")
         self.last_lines = self._lines("")
+        self._complains = find_complaints(self.last_lines)
         self._first_lines = self._lines("first_")
         self._causes = self._lines("cause_")
-        self._ending_rows = numbers_of(pc.index_in(tally.ending_shapes, tally.groups["shape"]))
+        self._ending_rows = numbers_of(pc.index_in(digest.ending_shapes, digest.groups["shape"]))
 
-        self._timed = self._first_lines.followed_by(self.last_lines).followed_by(tally.ending)
+        self._timed = self._first_lines.followed_by(self.last_lines).followed_by(digest.ending)
         self.first_ns, self.last_ns, _ = self._split(self._timed.times.local)
 
     def _lines(self, prefix: str) -> LineTable:
-        groups = self.tally.groups
+        groups = self.digest.groups
         texts = groups[f"{prefix}text"].combine_chunks()
         return self.text.table(column(groups, f"{prefix}number"), texts)
 
@@ -96,7 +97,7 @@ class CountedLog:
     @cached_property
     def _signal(self) -> int:
         """The position in the ending at which a final shutdown begins, or else its length."""
-        ending = self.tally.ending
+        ending = self.digest.ending
         *_, moments = self.find_moments()
         is_signal = ending.search(f"{trouble.SIGNAL}|{trouble.CTRL_C}")
         is_late = moments[-1] - moments < (SHUTDOWN_NS if self.is_timed else RECENT)
@@ -105,7 +106,7 @@ class CountedLog:
     @property
     def is_of_shutdown(self) -> Bool:
         """Which rows first appear during a final shutdown."""
-        numbers = self.tally.ending.numbers
+        numbers = self.digest.ending.numbers
         is_later: Bool = self._first_lines.numbers >= concat(numbers, numbers[-1] + 1)[self._signal]
         return is_later
 
@@ -124,7 +125,9 @@ class CountedLog:
     def has_passed(self) -> bool:
         """Whether the log ends with a tester's PASS, and no test has failed."""
         has_tester = bool((self.gravity == Gravity.TESTER).any())
-        return has_tester and not len(self.tally.failed_tests) and ends_with_pass(self.tally.ending)
+        return (
+            has_tester and not len(self.digest.failed_tests) and ends_with_pass(self.digest.ending)
+        )
 
     @property
     def is_fragment(self) -> Bool:
@@ -145,11 +148,11 @@ class CountedLog:
 
     # Quoting
 
-    def cite(self, row: int) -> Citation:
+    def quote(self, row: int) -> Quote:
         """Quotes the last line of a row, with the root cause in its stack trace."""
-        line = replace(_cite_line(self.last_lines, row), first=_cite_line(self._first_lines, row))
+        line = replace(_quote_line(self.last_lines, row), first=_quote_line(self._first_lines, row))
         if self._causes.texts[row].is_valid:
-            cause = _cite_line(self._causes, row)
+            cause = _quote_line(self._causes, row)
             is_related = self._complains[row] or self.last_lines.levels[row] >= Level.WARN
             line = replace(line, details=(cause,)) if is_related else cause
         return replace(
@@ -158,51 +161,51 @@ class CountedLog:
             first_ns=int(self.first_ns[row]),
             last_ns=int(self.last_ns[row]),
             log=self.name,
-            shape=self.tally.groups["shape"][row].as_py(),
+            shape=self.digest.groups["shape"][row].as_py(),
             is_recent=bool(self.is_recent[row]),
             complains=bool(
                 self._complains[row] or line.details or self.gravity[row] >= Gravity.ERROR
             ),
         )
 
-    def cite_last(self, most: int, shown: set[str]) -> list[Citation]:
+    def quote_last(self, most: int, shown: set[str]) -> list[Quote]:
         """Quotes the program's last lines from the end backward, apart from those `shown` anyway."""
-        ending = self.tally.ending
+        ending = self.digest.ending
         rows = self._ending_rows
         is_own = (self.gravity[rows] < Gravity.PANIC) & ending.search(r"[\pL\d]")
         *_, moments = self.find_moments()
-        citations: dict[int, Citation] = {}
+        quotes: dict[int, Quote] = {}
         for at in np.flatnonzero(is_own)[::-1][: 2 * most + MAX_STACK_LINES].tolist():
-            if rows[at] not in citations:
-                line = self.cite(rows[at])
-                citations[rows[at]] = replace(line, count=1, first_ns=0, order=int(moments[at]))
-        return [line for line in citations.values() if line.source not in shown][:most]
+            if rows[at] not in quotes:
+                line = self.quote(rows[at])
+                quotes[rows[at]] = replace(line, count=1, first_ns=0, order=int(moments[at]))
+        return [line for line in quotes.values() if line.source not in shown][:most]
 
-    def cite_failed_tests(self) -> list[Citation]:
+    def quote_failed_tests(self) -> list[Quote]:
         """Quotes each failed test's verdict and reason, from the end backward."""
-        verdicts = self.tally.failed_tests[-MAX_FAILURES:]
+        verdicts = self.digest.failed_tests[-MAX_FAILURES:]
         if not len(verdicts):
             return []
         table = select_failures(self.text, verdicts)
-        failures = [self._cite_lines(table, lines) for lines in reversed(find_failures(table))]
+        failures = [self._quote_lines(table, lines) for lines in reversed(find_failures(table))]
         # pytest's title of a failure has only the name, amid a row of underscores.
         return [
             replace(one, text=re.sub(r"^_+ (.*) _+$", r"FAILED \1", one.text)) for one in failures
         ]
 
-    def cite_panic(self, row: int) -> Citation:
+    def quote_panic(self, row: int) -> Quote:
         """Quotes a panic with its frames."""
         number = int(self.last_lines.numbers[row])
         stack = self.text.between(number, number + MAX_STACK).whole()
         # The first goroutine of such a dump has only noticed the hang, or got the signal.
         if not stack or stack.search(f"{trouble.HANG}|SIGQUIT")[0]:
-            return self.cite(row)
-        lines = self._cite_lines(stack, read_stack(stack, 0))
-        return replace(self.cite(row), text=lines.text, source=lines.source, details=lines.details)
+            return self.quote(row)
+        lines = self._quote_lines(stack, read_stack(stack, 0))
+        return replace(self.quote(row), text=lines.text, source=lines.source, details=lines.details)
 
-    def cite_blocked(self) -> list[Citation]:
+    def quote_blocked(self) -> list[Quote]:
         """Quotes the goroutines that the last dump shows blocked, whatever its heading is."""
-        starts = self.tally.goroutines
+        starts = self.digest.goroutines
         dumps = np.split(starts, np.flatnonzero(np.diff(starts) > 2 * MAX_STACK) + 1)
         for dump in (dump for dump in dumps[::-1][:MAX_DUMPS] if len(dump)):
             stop = min(int(dump[-1]) + MAX_STACK, int(dump[0]) + MAX_DUMP)
@@ -210,10 +213,10 @@ class CountedLog:
                 return blocked
         return []
 
-    def _cite_lines(self, table: LineTable, positions: list[int]) -> Citation:
-        first, *others = (_cite_line(table, at) for at in positions)
+    def _quote_lines(self, table: LineTable, positions: list[int]) -> Quote:
+        first, *others = (_quote_line(table, at) for at in positions)
         return replace(first, details=tuple(others), log=self.name)
 
 
-def _cite_line(table: LineTable, at: int) -> Citation:
-    return Citation(quote_frame(table, at), table.place(at))
+def _quote_line(table: LineTable, at: int) -> Quote:
+    return Quote("error", quote_frame(table, at), table.place(at), table.place(at))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from tracekit.analysis.summary.model import Citation
+from tracekit.analysis.stall import Quote
 from tracekit.base.arrays import Bool
 from tracekit.english.trouble import GOROUTINE, RACE
 
@@ -92,7 +92,7 @@ class _Goroutine(NamedTuple):
     is_test: bool
 
 
-def find_blocked(dump: LineTable) -> list[Citation]:
+def find_blocked(dump: LineTable) -> list[Quote]:
     """Groups the blocked goroutines of a dump by what they wait for, and where.
 
     The rarest group comes first. If forty wait for a lock at the top of a handler and one waits
@@ -120,10 +120,10 @@ def find_blocked(dump: LineTable) -> list[Citation]:
         sends_first = sorted(rare, key=lambda group: group[0].state != "a send")
         groups = sorted([*sends_first[: room - 1], crowd], key=len)
 
-    return [_cite_group(dump, group) for group in (*groups, *([one] for one in other_tests))]
+    return [_quote_group(dump, group) for group in (*groups, *([one] for one in other_tests))]
 
 
-def _cite_group(dump: LineTable, group: list[_Goroutine]) -> Citation:
+def _quote_group(dump: LineTable, group: list[_Goroutine]) -> Quote:
     one = group[0]
     wait = f"waits for {one.state}" if one.state in WAITS else one.state
     if one.is_test and len(group) == 1:
@@ -131,7 +131,8 @@ def _cite_group(dump: LineTable, group: list[_Goroutine]) -> Citation:
         wait += (
             ", in the test" if one.outermost == one.frame else f", called by the test at {caller}"
         )
-    return Citation(f"{quote_frame(dump, one.frame)} ({wait})", dump.place(one.frame), len(group))
+    place = dump.place(one.frame)
+    return Quote("blocked", f"{quote_frame(dump, one.frame)} ({wait})", place, place, len(group))
 
 
 def _read_goroutines(dump: LineTable) -> list[_Goroutine]:

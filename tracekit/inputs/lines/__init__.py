@@ -6,6 +6,7 @@
     times.py      the time of each line
     shapes.py     its words
     levels.py     its level
+    gravity.py    how bad it sounds
     records.py    its keys, if it is JSON or logfmt
     known_words.py  where any of many words occur
     stacks.py     the line that a stack trace belongs to

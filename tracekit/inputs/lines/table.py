@@ -19,13 +19,14 @@ from itertools import compress
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.levels import read_levels
 from tracekit.inputs.lines.records import message_first, read_records
 from tracekit.inputs.lines.shapes import find_shapes
-from tracekit.inputs.lines.stacks import find_heads
+from tracekit.inputs.lines.stacks import find_causes, find_heads
 from tracekit.inputs.lines.times import (
     FIRST_REAL_DATE,
     NEVER,
@@ -37,8 +38,18 @@ from tracekit.inputs.lines.times import (
 )
 from tracekit.inputs.parse.times.rollovers import DAY, nearest_multiple
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.leftovers import MAX_LINE
 from tracekit.trace.columns import matching
 
+_CLOCK = r"\d\d?:\d\d:\d\d(?:[.,:]\d+)?(?:Z| ?[+-]\d\d:?\d\d\b| UTC)?"
+_DATE = r"\d{2,4}[-/]\d\d[-/]\d{2,4}|(?:\d\d )?[A-Z][a-z]{2} +\d{1,4}"
+COUNTER = r"^\s*\[? *(?:\d{3,}|\d+\.\d+)(?: ?[mu]?s)?\]?:? +"
+STAMP = (
+    rf'"(?:ts|time|@?timestamp)": ?(?:"[^"]*"|[\d.e+]+),? ?'
+    rf"|\[(?:(?:{_DATE})[T ])?{_CLOCK}\] *|(?:(?:{_DATE})[T ])?{_CLOCK} *"
+    rf"|{COUNTER}"
+)
+"""Matches a timestamp, or a counter at the start of a line."""
 MAX_MESSAGE = 100_000
 """Of a longer line, only the start and the end are quoted."""
 
@@ -77,6 +88,12 @@ class LineTable:
         return read_levels(self.texts)
 
     @cached_property
+    def messages(self) -> pa.Array:
+        """The start of each line without its timestamp, so that a repeated line is equal."""
+        starts = pc.utf8_slice_codeunits(self.texts, 0, MAX_LINE)
+        return pc.replace_substring_regex(starts, STAMP, " ", max_replacements=2)
+
+    @cached_property
     def records(self) -> pa.Array:
         """The keys and values of each line as a JSON object, or null if it has none."""
         return read_records(self.texts)
@@ -85,6 +102,11 @@ class LineTable:
     def heads(self) -> Int64:
         """For each line, the position of the first line of its entry."""
         return find_heads(self.texts)
+
+    @cached_property
+    def causes(self) -> Int64:
+        """At each head, the position of the last exception in its stack trace, or else -1."""
+        return find_causes(self.texts, self.heads)
 
     @property
     def is_head(self) -> Bool:

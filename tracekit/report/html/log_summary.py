@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.layout import Wording, in_order
-from tracekit.analysis.summary.model import Citation, LogSummary, Part
+from tracekit.analysis.summary.model import LogSummary, Part
 from tracekit.base.words import shorten_within
 from tracekit.report.html.lines_privacy import WITHHELD
 
@@ -24,7 +25,7 @@ MAX_LENGTH = 2000
 
 
 class Row(NamedTuple):
-    """A citation in words. texts: its line, and those of its stack trace."""
+    """A quote in words. texts: its line, and those of its stack trace."""
 
     when: str
     texts: list[str]
@@ -44,13 +45,13 @@ def list_sections(summary: LogSummary, shows_text: bool) -> list[Section]:
     """Words a summary. Without `shows_text`, it has only counts, times and places."""
     wording = Wording(summary)
 
-    def word(one: Citation) -> Row:
+    def word(one: Quote) -> Row:
         texts = [wording.what(one), *(line.text for line in one.details)]
         texts = [shorten_within(text, MAX_LENGTH) for text in texts] if shows_text else [WITHHELD]
         return Row(wording.when(one), texts, wording.where(one), one.source)
 
     sections = []
-    for part, citations in summary.parts.items():
-        rows = list(map(word, in_order(citations[:OPEN])))
-        sections.append(Section(HEADINGS[part], rows, list(map(word, in_order(citations[OPEN:])))))
+    for part, quotes in summary.parts.items():
+        rows = list(map(word, in_order(quotes[:OPEN])))
+        sections.append(Section(HEADINGS[part], rows, list(map(word, in_order(quotes[OPEN:])))))
     return sections

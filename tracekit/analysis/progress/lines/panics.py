@@ -12,7 +12,7 @@ import re
 import numpy as np
 
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS, quote
-from tracekit.analysis.progress.lines.stretch import STAMP, Stretch
+from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.panics import MAX_STACK, read_stack
 from tracekit.base.arrays import Bool, Int64, isin
@@ -110,6 +110,8 @@ class _SignsOfLife:
     """
 
     def __init__(self, stretch: Stretch, trace: Trace, is_panic: Bool) -> None:
+        from tracekit.inputs.lines.table import STAMP  # Only a run with a panic needs it.
+
         self.stretch = stretch
         self.is_panic = is_panic
         self.is_abort = stretch.search(ABORT)

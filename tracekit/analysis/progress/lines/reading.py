@@ -9,14 +9,14 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.analysis.progress.lines.stretch import COUNTER, STAMP, Stretch
+from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.progress.lines.writers import find_writers
 from tracekit.base.arrays import Int64, combine_codes, concat, factorize, unique
 from tracekit.base.words import shorten_within
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import MAX_QUOTED
-from tracekit.inputs.lines.table import LineTable
+from tracekit.inputs.lines.table import COUNTER, LineTable
 from tracekit.inputs.lines.texts import Text, is_near
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.inputs.parse.values import Values
@@ -42,16 +42,15 @@ class Reader:
         """Reads the lines near a line number, and the last ones."""
         table = text.select(partial(is_near, around=line))
         starts = pc.utf8_slice_codeunits(table.texts, 0, MAX_LINE)
-        messages = pc.replace_substring_regex(starts, STAMP, " ", max_replacements=2)
         rows = table.find_events(self.rows, self.numbers)
-        writers, subjects = self._find_writers(messages, rows)
+        writers, subjects = self._find_writers(table.messages, rows)
         return Stretch(
             numbers=table.numbers,
             rows=rows,
             writers=writers,
             subjects=subjects,
             shapes=table.shapes,
-            messages=Values.of_texts(messages).codes.astype(np.int64),
+            messages=Values.of_texts(table.messages).codes.astype(np.int64),
             times=self._find_times(table, rows),
             text=lambda at: shorten_within(re.sub(COUNTER, "", table.message(at)), MAX_QUOTED),
             place=table.place,

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
 import numpy as np
+import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
@@ -15,15 +16,6 @@ if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
     from tracekit.inputs.parse.values import Values
 
-_CLOCK = r"\d\d?:\d\d:\d\d(?:[.,:]\d+)?(?:Z| ?[+-]\d\d:?\d\d\b| UTC)?"
-_DATE = r"\d{2,4}[-/]\d\d[-/]\d{2,4}|(?:\d\d )?[A-Z][a-z]{2} +\d{1,4}"
-COUNTER = r"^\s*\[? *(?:\d{3,}|\d+\.\d+)(?: ?[mu]?s)?\]?:? +"
-STAMP = (
-    rf'"(?:ts|time|@?timestamp)": ?(?:"[^"]*"|[\d.e+]+),? ?'
-    rf"|\[(?:(?:{_DATE})[T ])?{_CLOCK}\] *|(?:(?:{_DATE})[T ])?{_CLOCK} *"
-    rf"|{COUNTER}"
-)
-"""Matches a timestamp, or a counter at the start of a line."""
 SLICES = 100
 """A wait is cut into this many slices of time. What repeats within one is a burst, not a round."""
 BACKOFF = 1.4
@@ -71,6 +63,19 @@ class Stretch:
         """The name of a line's writer, or an empty string."""
         code = self.writers.codes[at]
         return self.writers.labels[code] if code >= 0 else ""
+
+    def rate(self, positions: Sequence[int]) -> list[int]:
+        """Returns the `Gravity` of some lines."""
+        from tracekit.inputs.lines.gravity import rate_lines
+        from tracekit.inputs.lines.table import LineTable
+
+        if not positions:
+            return []
+        at = np.array(positions)
+        if self.table is None:
+            lines = LineTable("", at, pa.array(map(self.text, positions), pa.large_string()))
+            return list(rate_lines(lines, np.zeros(len(at), np.bool_)).tolist())
+        return list(rate_lines(self.table.take(at), self.table.causes[at] >= 0).tolist())
 
     def count_echoes(self, start: int, openings: Int64) -> int:
         """Counts the very same line since a position, each time after another writer's turn.

@@ -15,25 +15,23 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import (
-    FAILURE,
     MAX_COMPARED,
     MAX_REPEATED,
     MIN_REPEATS,
-    NEGATIVE,
     STACK_FRAME,
     Lead,
     choose,
+    list_leads,
     quote,
-    rate_words,
 )
 from tracekit.analysis.stall import Quote
+from tracekit.analysis.summary.tally import Tally
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.english.trouble import GIVES_REASON, NO_CONTACT, SOUNDS_BAD
+from tracekit.inputs.lines.levels import Gravity
 from tracekit.vocabulary import server
 
 MAX_LOGS = 7
-WORD = r"[^\W\d]{2,}"
-ALIKE = 0.75
 LEAD_IN_NS = 30 * 10**9
 """A cause may show this long before the outage, so the healthy time ends there."""
 
@@ -48,23 +46,28 @@ def choose_quotes(logs: Logs, troubles: Int64, from_ns: int, to_ns: int) -> list
     ]
     failures = [lead for lead in leads if not lead.is_event]
     # Some warnings only give statistics.
-    failures = [lead for lead in failures if re.search(SOUNDS_BAD, lead.shape)] or failures
+    failures = [lead for lead in failures if re.search(SOUNDS_BAD, lead.quote.shape)] or failures
     states = [lead for lead in leads if lead.is_event]
     if failures:  # A single "lost leader" would only repeat the story.
-        states = [lead for lead in states if lead.quote.count > 1 or lead.gravity >= FAILURE]
+        states = [lead for lead in states if lead.quote.count > 1 or _is_failure(lead)]
     chosen = _choose_distinct(states)[: 1 if failures else 2]
     chosen += _choose_distinct(failures)[: MAX_REPEATED - 1]
-    return [lead.quote for lead in chosen]
+    return [line for one in chosen for line in (one, *one.details)]
 
 
-def _choose_distinct(leads: list[Lead]) -> list[Lead]:
-    """Returns the best leads, without those that differ from a better one in a word or two."""
-    chosen: list[Lead] = []
+def _is_failure(lead: Lead) -> bool:
+    """Servers warn of much else during an outage, so a warning needs words of failure too."""
+    if lead.gravity == Gravity.WARNING:
+        return bool(re.search(SOUNDS_BAD, lead.quote.shape))
+    return lead.has_failed
+
+
+def _choose_distinct(leads: list[Lead]) -> list[Quote]:
+    """Returns the best quotes, without those that resemble a better one."""
+    chosen: list[Quote] = []
     for lead in choose(leads, MAX_COMPARED):
-        words = set(re.findall(WORD, lead.shape))
-        others = (set(re.findall(WORD, other.shape)) for other in chosen)
-        if all(len(words & other) < ALIKE * len(words | other) for other in others):
-            chosen.append(lead)
+        if not any(map(lead.quote.resembles, chosen)):
+            chosen.append(lead.quote)
     return chosen
 
 
@@ -74,28 +77,32 @@ def _find_leads(log: RunLog, row: int, marks: Int64, from_ns: int, to_ns: int) -
     times = stretch.times
     if times is None or stretch.table is None:
         return
-    codes = stretch.shapes.codes
     is_mark = isin(stretch.rows, marks)
     is_other = (stretch.rows < 0) & ~stretch.search(STACK_FRAME)
     during = np.flatnonzero((times >= from_ns) & (times <= to_ns) & (is_mark | is_other))
-    counts = np.bincount(codes[during], minlength=len(stretch.shapes.labels))
-    healthy = np.bincount(codes[times < from_ns - LEAD_IN_NS], minlength=len(counts))
-    healthy_ns = max(from_ns - LEAD_IN_NS - int(times[0]), 1)
-    is_usual = 2 * healthy / healthy_ns > counts / max(to_ns - from_ns, 1)
-    has_mark = np.bincount(codes[is_mark], minlength=len(counts)) > 0
+    healthy_until = from_ns - LEAD_IN_NS
+    # A shape may be a mark in some lines only, so the marks have groups of their own.
+    groups = 2 * stretch.shapes.codes.astype(np.int64) + is_mark
+    tally = Tally(groups, during, int((times < healthy_until).sum()))
+    has_grown = tally.find_grown(max(healthy_until - int(times[0]), 1), to_ns - from_ns)
 
-    wanted = np.flatnonzero(counts >= np.where(has_mark, 1, MIN_REPEATS))
-    for code in wanted[order_by(~has_mark[wanted], -counts[wanted])][:MAX_COMPARED].tolist():
-        own = during[codes[during] == code]
-        shape = stretch.shapes.labels[code]
-        gravity = min(rate_words(shape), FAILURE)
-        if gravity < NEGATIVE and not has_mark[code]:
+    are_marks = np.arange(len(tally.after)) % 2 == 1
+    wanted = np.flatnonzero(tally.after >= np.where(are_marks, 1, MIN_REPEATS))
+    wanted = wanted[order_by(~are_marks[wanted], -tally.after[wanted])]
+    for lead in list_leads(stretch, tally, wanted, "repeated"):
+        if lead.gravity == Gravity.ROUTINE and not lead.is_event:
             continue
-        first = quote(stretch, "repeated", int(own[0]))
-        quoted = replace(first, count=len(own), last_source=stretch.place(int(own[-1])))
-        is_new = not is_usual[code]
-        lasts = bool(3 * (times[own[-1]] - times[own[0]]) >= to_ns - from_ns)
-        says_more = not re.search(NO_CONTACT, first.text)
-        gives_reason = bool(re.search(GIVES_REASON, first.text))
-        merit = (is_new, gravity, lasts, gives_reason, says_more, len(own))
-        yield Lead(quoted, shape, gravity, is_new, bool(has_mark[code]), merit)
+        line = lead.quote
+        cause = int(stretch.table.causes[lead.at])
+        if lead.is_event and cause >= 0:
+            line = replace(line, details=(quote(stretch, "repeated", cause),))
+        lasts = 3 * (times[tally.last[lead.group]] - times[lead.at]) >= to_ns - from_ns
+        merit = (
+            bool(has_grown[lead.group]),
+            _is_failure(lead),
+            bool(lasts),
+            bool(re.search(GIVES_REASON, line.text)),
+            not re.search(NO_CONTACT, line.text),
+            line.count,
+        )
+        yield replace(lead, quote=line, merit=merit)
