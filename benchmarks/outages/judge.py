@@ -36,6 +36,7 @@ class Finding(NamedTuple):
     verdict: str
     least_s: float = 0
     most_s: float = 0
+    has_outage: bool = False
 
 
 class Row(NamedTuple):
@@ -66,7 +67,7 @@ def find_miss(truth: Truth, finding: Finding, *, is_whole: bool) -> str:
     tolerance = truth.detection_s + CLIENT_ERROR_S
     if finding.least_s > truth.down_s + tolerance:
         return "too long"
-    if is_down and is_whole and finding.verdict != "violated" and not finding.most_s:
+    if is_down and is_whole and finding.verdict != "violated" and not finding.has_outage:
         return "finds no outage"
     # An open outage can be measured only up to the last line, and a server may fall silent.
     if is_whole and not truth.is_open and finding.most_s < truth.down_s - tolerance:
@@ -105,4 +106,4 @@ def _analyze(files: Sequence[Path], since_s: float) -> Finding:
     outages = [outage for outage in run.outages if outage.to_ns / 1e9 > since_s]
     least_ns = max((outage.least_ns for outage in outages), default=0)
     most_ns = max((outage.duration_ns for outage in outages), default=0)
-    return Finding(run["progress"].verdict.value, least_ns / 1e9, most_ns / 1e9)
+    return Finding(run["progress"].verdict.value, least_ns / 1e9, most_ns / 1e9, bool(outages))

@@ -228,6 +228,7 @@ class RunResult:
             },
             "stall": self.stall and self.stall.to_json(),
             "outages": [outage.to_json() for outage in self.outages],
+            "last_errors": self.log_summary.list_last_errors() if self.log_summary else [],
             **({"ids": self.ids.to_json()} if self.ids else {}),
             "checks": [c.to_json() for c in self.checks],
         }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import KW_ONLY, asdict
 from enum import StrEnum
 from typing import Any
@@ -197,6 +198,18 @@ class Outage:
     def to_json(self) -> dict[str, Any]:
         """Its part of the JSON contract."""
         return _as_json(self) | {"duration_ns": self.duration_ns}
+
+
+def choose_shown(outages: Sequence[Outage]) -> list[Outage]:
+    """Returns the longest outages and the open ones, in order."""
+    return [outage for outage in outages if outage.clock_offset_ns is not None]
+
+
+def choose_main(outages: Sequence[Outage]) -> Outage:
+    """Returns the outage whose story matters most."""
+    return max(
+        outages, key=lambda one: (bool(one.notes or one.quotes), one.is_open, one.duration_ns)
+    )
 
 
 def _as_json(story: Stall | Outage) -> dict[str, Any]:

@@ -52,6 +52,13 @@ FATAL = (
 )
 SOUNDS_BAD = rf"{FAILURE}|\b(?:erro|severe|critical|reject|abort)"
 """Matches the lines whose endless repetition can show that a run is stuck."""
+MAY_WARN = r"(?i:\bwa?rn)|\d W |^W\d{4}|\d # |\"W\"|Exception|Error\b"
+MAY_BE_ERROR = (
+    r"(?i:(?:^|[\[<\t|\"=]) ?(?:err(?:or?)?|fatal|panic|crit\w*)(?: ?[\]>\t|\"]|[ :]))"
+    r"|\b(?:ERR|ERRO|ERROR|FATAL|PANIC|SEVERE|CRIT|CRITICAL)\b"
+    r'|\d +[EFC] |^[EF]\d{4}|"s": ?"[EF]"'
+)
+"""These two match at least the lines with such a level. They are cheaper than reading levels."""
 GO_REMARK = r"^\s+\w+\.go:\d+: "
 """Matches what a Go test says itself, as opposed to the program."""
 GIVES_REASON = r"(?i)\berr(?:or)?[=:]|exception|caused by"

@@ -76,13 +76,15 @@ def describe_accounts(
             if verbose and not shape.fields and not account.is_described
         ]
         lines += [_describe_shape("may matter", shape) for shape in shown]
-        lines += [_describe_shape("harmless", shape) for shape in harmless[:SHOWN_HARMLESS]]
+        lines += [_describe_shape("not used", shape) for shape in harmless[:SHOWN_HARMLESS]]
         if len(shapes) > len(shown):
             lines.append(
                 f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them"
             )
         if len(harmless) > SHOWN_HARMLESS:
-            lines.append(f"and {count(len(harmless) - SHOWN_HARMLESS, 'other harmless shape')}")
+            lines.append(
+                f"and {count(len(harmless) - SHOWN_HARMLESS, 'other shape')} that no check needs"
+            )
         dismissals += [shape.dismiss for shape in shown if shape.dismiss]
     unsaid = [one for one in dict.fromkeys(dismissals) if not any(one in step for step in advice)]
     if unsaid:

@@ -18,6 +18,7 @@ from tracekit.base.words import count, listed
 from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import examined
 from tracekit.results import CUT_UNCHECKED, CheckResult, Verdict
+from tracekit.trace.run import PROGRESS
 
 FAMILY_NAMES = {
     "raft": "Raft",
@@ -232,12 +233,17 @@ def name_raft(rules: Sequence[str], held: Sequence[CheckResult], *, in_full: boo
 
 
 def uncovered(result: RunResult) -> list[str]:
-    """What a pass leaves out of Raft's properties or of a snapshot, and why."""
+    """What a pass leaves out of progress, of Raft's properties or of a snapshot, and why."""
+    bases = [
+        f"progress means only that {check.remark}"
+        for check in result.required
+        if check.check == PROGRESS and check.verdict is Verdict.HOLDS and check.remark
+    ]
     if not any(_family(check.check) in ("raft", "snapshot") for check in result.required):
-        return []
+        return bases
     from tracekit.report.coverage import describe_uncovered
 
-    return describe_uncovered(result)
+    return [*bases, *describe_uncovered(result)]
 
 
 def _name_snapshots(checks: Sequence[CheckResult]) -> str:

@@ -6,7 +6,14 @@ from collections.abc import Sequence
 from datetime import date, timedelta
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.stall import LONG_OUTAGE_NS, MAX_OUTAGES, Outage, Stall
+from tracekit.analysis.stall import (
+    LONG_OUTAGE_NS,
+    MAX_OUTAGES,
+    Outage,
+    Stall,
+    choose_main,
+    choose_shown,
+)
 from tracekit.base.words import (
     Style,
     clean,
@@ -32,7 +39,7 @@ def describe_outages(result: RunResult, style: Style, width: int, brief: bool) -
         first, *rest = wrapped(clean(state_outage(outage, shown)), width - LABEL)
         if outage is main and not brief:
             rest += _tell(outage, result.stall, width - LABEL)
-        if outage.notes or outage.is_open or outage.least_ns >= LONG_OUTAGE_NS:
+        if _is_long(outage):
             lines.append(style(HEADING, Verdict.UNKNOWN) + " " * (LABEL - len(HEADING)) + first)
         else:
             lines.append("NOTABLE".ljust(LABEL) + first)
@@ -42,16 +49,27 @@ def describe_outages(result: RunResult, style: Style, width: int, brief: bool) -
     return "\n".join(lines)
 
 
-def choose_shown(outages: Sequence[Outage]) -> list[Outage]:
-    """Returns the longest outages and the open ones, in order."""
-    return [outage for outage in outages if outage.clock_offset_ns is not None]
+def _is_long(outage: Outage) -> bool:
+    return bool(outage.notes or outage.is_open or outage.least_ns >= LONG_OUTAGE_NS)
 
 
-def choose_main(outages: Sequence[Outage]) -> Outage:
-    """Returns the outage whose story matters most."""
-    return max(
-        outages, key=lambda one: (bool(one.notes or one.quotes), one.is_open, one.duration_ns)
-    )
+def warn_of_outage(outages: Sequence[Outage]) -> str:
+    """Returns ``the cluster was down for at least 31 s``, or nothing if all outages were routine."""
+    if any(outage.is_open for outage in outages):
+        return "its logs end during an outage"
+    long = list(filter(_is_long, outages))
+    if not long:
+        return ""
+    longest = max(long, key=lambda outage: (outage.least_ns, outage.duration_ns))
+    return f"the cluster was down for {_state_length(longest)}"
+
+
+def _state_length(outage: Outage) -> str:
+    length = duration_between(outage.least_ns, outage.duration_ns)
+    is_exact = length == long_duration(outage.duration_ns)
+    if outage.may_be_longer and is_exact and not outage.is_open:
+        return f"at least {long_duration(outage.least_ns)}"
+    return length
 
 
 def count_others(outages: Sequence[Outage], shown: int) -> str:
@@ -71,12 +89,10 @@ def state_outage(outage: Outage, shown: Sequence[Outage]) -> str:
         for ns in _local_times(outage)
     )
     period = began if began == ended else f"{began} to {ended}"
-    length = duration_between(outage.least_ns, outage.duration_ns)
+    length = _state_length(outage)
     if not outage.is_open:
         if not outage.duration_ns:  # The clock is too coarse, or only one line shows it.
             return f"{period}: {outage.summary}"
-        if outage.may_be_longer and length == long_duration(outage.duration_ns):
-            length = f"at least {long_duration(outage.least_ns)}"
         return f"{period} ({length}): {outage.summary}"
     if began == ended:
         return f"from {began}, where the logs end: {outage.summary}"

@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import groupby
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.stall import Note, Quote, Stall, State
+from tracekit.analysis.stall import Note, Quote, Stall, State, choose_main, choose_shown
 from tracekit.analysis.summary.model import Part
 from tracekit.base.words import Style, clean, listed, short_id, shorten_within, wrapped
 from tracekit.report.finding import LABEL
@@ -120,9 +120,23 @@ def describe_logs(result: RunResult, width: int, taken: int | None) -> str:
     for failure in result.log_summary.parts.get(Part.TEST, ()):
         if _is_in_head([line.text for line in (failure, *failure.details)], result):
             quoted.add(failure.source)
-    summary = result.log_summary.where(lambda one: one.source not in quoted)
+    summary = result.log_summary
+    if summary.is_brief and taken is not None:
+        shapes = {quote.shape for quote in _list_told(stall, result)}
+        summary = summary.select_brief().where(
+            lambda one: one.shape.partition("\n")[0] not in shapes
+        )
+    summary = summary.where(lambda one: one.source not in quoted)
     rows = None if taken is None else max(SCREEN - taken, MIN_ROWS)
     return "\n".join(lay_out(summary, width, rows))
+
+
+def _list_told(stall: Stall | None, result: RunResult) -> list[Quote]:
+    """Returns the quotes of the stall, and of the one outage whose story is told."""
+    quotes = list(stall.quotes) if stall else []
+    if result.outages:
+        quotes += choose_main(choose_shown(result.outages)).quotes
+    return quotes
 
 
 def _is_in_head(failure: list[str], result: RunResult) -> bool:

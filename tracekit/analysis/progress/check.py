@@ -179,7 +179,7 @@ def _judge(progress: StallSearch) -> CheckResult:
             Why.NOTHING_EXAMINED, "the run shows no work that was begun and finished", asked=True
         )
         return replace(result, reasons=(why,), tried=("tracekit explain progress",))
-    return result
+    return replace(result, remark=progress.basis, remarkable=False)
 
 
 def _as_violation(stall: Stall) -> Violation:

@@ -2,13 +2,14 @@
 
 no verdict, or a failed test              all of it
 no verdict, and most lines are events     the errors and panics among the other lines
-a real server ends during an election     the last errors
+known servers                             their last errors, and a loop
+  and the run does not pass               also all of it for the logs that were skipped
 a lasting loop of errors                  those errors
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
@@ -17,11 +18,13 @@ from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.analysis.summary.model import TROUBLE, LogSummary, Part
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.words import shorten_within
+from tracekit.english.trouble import CRASH, MAY_BE_ERROR
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
 from tracekit.inputs.lines.texts import Text
 from tracekit.trace.provenance.accounts import DRAFTED
 
 MAX_QUOTES = 4
+ANY_ERROR = f"{MAY_BE_ERROR}|{CRASH}"
 
 
 def summarize_unjudged(logs: Logs, has_failed: bool) -> LogSummary:
@@ -37,13 +40,32 @@ def summarize_unjudged(logs: Logs, has_failed: bool) -> LogSummary:
     return _summarize(texts, {} if is_drafted and "f" not in trace else events).only(*TROUBLE)
 
 
-def summarize_last_errors(logs: Logs) -> LogSummary:
-    """Returns the errors and warnings among the last lines, unless they gave events."""
-    texts = _own_texts(logs)
-    summary = _summarize(texts, {name: logs.named(name).numbers for name in texts})
-    return summary.only(Part.ERRORS, Part.WARNINGS).where(
-        lambda one: one.is_recent and one.complains
-    )
+def summarize_servers(logs: Logs, loops: Collection[str], is_waiting: bool) -> LogSummary:
+    """Returns the last errors and the `loops` of known servers. See `summarize_last_errors`."""
+    texts = {name: logs.named(name).searched for name in _own_texts(logs)}
+    may_have_errors = any(text.find_last(ANY_ERROR, 0) for text in texts.values())
+    if not (may_have_errors or loops or is_waiting):
+        return LogSummary((), 0, {})
+    from tracekit.analysis.summary.choosing import summarize_last_errors
+
+    return summarize_last_errors(texts, loops, is_waiting)
+
+
+def add_skipped_logs(summary: LogSummary, logs: Logs) -> LogSummary:
+    """Adds all that the logs say which were skipped beside those of known servers."""
+    read = {account.source for account in logs.trace.accounts}
+    skipped = {
+        name: text
+        for name, text in _own_texts(logs).items()
+        if name not in read and not len(logs.named(name).rows)
+    }
+    if not skipped:
+        return summary
+    others = _summarize(skipped)
+    own = summary.where(lambda one: one.log not in skipped).select_brief()
+    parts = {part: (*own.parts.get(part, ()), *others.parts.get(part, ())) for part in Part}
+    files = tuple(dict.fromkeys([*summary.files, *others.files]))
+    return replace(others, files=files, parts={part: own for part, own in parts.items() if own})
 
 
 def summarize_loops(logs: Logs, shapes: set[str]) -> LogSummary | None:
@@ -82,7 +104,10 @@ def remark_on(summary: LogSummary | None, logs: Logs | None = None) -> Stall | N
         panic = parts[Part.PANIC][0]
         quotes = [_as_quote("panic", line, line) for line in (panic, *panic.details)]
     else:
-        for error in (*parts.get(Part.ERRORS, ()), *parts.get(Part.WARNINGS, ())):
+        errors = [*parts.get(Part.ERRORS, ()), *parts.get(Part.WARNINGS, ())]
+        if summary and summary.is_brief:
+            errors += parts.get(Part.REPEATED, ())
+        for error in errors:
             if error.complains:
                 quotes += _quote_error(error, logs)
     if not quotes:

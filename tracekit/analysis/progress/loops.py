@@ -1,100 +1,131 @@
-"""Finds errors that begin to repeat at some point of a run, and go on to the end of their log."""
+"""Finds errors and warnings that repeat up to the end of their log."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
-from tracekit.analysis.progress.lines.logs import Logs, RunLog
+from tracekit.analysis.progress.lines.logs import Logs, RunLog, is_of_real_servers
 from tracekit.analysis.progress.lines.stretch import Stretch
-from tracekit.base.arrays import Int64, unique
+from tracekit.analysis.summary.tally import Tally
+from tracekit.base.arrays import Int64, isin, unique
 from tracekit.english import trouble
 from tracekit.english.trouble import SOUNDS_BAD
-from tracekit.inputs.lines.gravity import find_complaints
+from tracekit.inputs.lines.levels import Gravity
 from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import server
 
 ADDRESS = r"[\w.-]*[A-Za-z.][\w.-]*:\d{4,5}\b"
+PEER_ID = r"\b(?:remote[\w-]*|peer|to)\W{1,3}([0-9a-f]{12,16})\b"
 MIN_LINES = 6
 LASTING_NS = 10 * 10**9
 LASTING_COUNT = 100
 """Without times, a loop needs this many rounds."""
 SLICES = 10
 MIN_SLICES = 4
-"""A loop occurs in this many tenths of its time, even if it backs off. Two bursts do not."""
+MIN_BURSTS = 3
+"""A loop occurs in this many tenths of its time, even if it backs off, or in this many bursts."""
 SAMPLE = 20
-"""Peers are looked for in this many of a loop's last lines."""
+"""Peers are looked for in this many of a loop's last entries."""
 
 
 class Loop(NamedTuple):
-    """Errors of one shape, and the last few of them."""
+    """Entries of one shape that go on to the end.
+
+    Attributes
+    ----------
+    examples: the last few of them, each with its exception.
+    is_error: whether they report a failure, and have more than the level of a warning.
+    is_new: whether they were rare before, and gave no events.
+    lasts: whether they have gone on for long.
+    last_ns: the time of the last one, if it is known on the clock of the run.
+    """
 
     shape: str
-    examples: list[str]
-
-
-def is_of_real_servers(trace: Trace) -> bool:
-    """Whether the logs show a known server's elections, but not whether it gets any work done."""
-    return bool(trace.run.system) and not trace.run.is_described and "f" not in trace
+    examples: Sequence[str] = ()
+    is_error: bool = True
+    is_new: bool = True
+    lasts: bool = True
+    last_ns: int | None = None
 
 
 def find_final_loops(logs: Logs) -> set[str]:
-    """Returns the shapes of the errors that begin to repeat after the last event."""
+    """Returns the shapes of the loops that follow the last event, and are worth showing."""
     trace = logs.trace
-    is_real = is_of_real_servers(trace)
     is_step = ~trace.named(server.UNREACHABLE, server.STOPPING)
-    shapes: set[str] = set()
-    for log in map(logs.named, logs.texts):
-        # One real server's election says nothing about the health of another.
-        steps = log.rows[is_step[log.rows]] if is_real else np.flatnonzero(is_step)
-        loops = _find_loops(log, log.order.last(steps), 0 if is_real else LASTING_NS)
-        shapes.update(loop.shape for loop in loops)
-    return shapes
+    loops = []
+    for log in _list_current(logs):
+        if is_of_real_servers(trace):
+            # One real server's election says nothing about the health of another.
+            steps = log.rows[(is_step & ~trace.named(server.NOT_SERVING))[log.rows]]
+            own = _find_loops(log, log.order.last(steps))
+            loops += [one for one in own if one.lasts]
+        else:
+            own = _find_loops(log, log.order.last(np.flatnonzero(is_step)))
+            loops += [one for one in own if one.lasts and one.is_error and one.is_new]
+    return {loop.shape for loop in loops}
 
 
-def find_blocking_loops(logs: Logs, finished: int, cut_off: Collection[str]) -> set[str]:
-    """Returns the shapes of the lasting errors that may be why no more work is finished.
+def find_blocking_loops(logs: Logs, finished: int, cut_off: Collection[str]) -> Iterator[Loop]:
+    """Yields the lasting loops that may be why no more work is finished.
 
-    finished: the event that closed the last work.
+    finished: the event that closed the last work, or -1.
     cut_off: a minority whose own errors do not count.
     """
-    shapes = _find_lone_loops(logs) if is_of_real_servers(logs.trace) else set()
-    for log in map(logs.named, logs.texts):
-        loops = list(_find_loops(log, finished, LASTING_NS, cut_off))
-        unanswered = [loop for loop in loops if _is_about_minority(loop, logs.trace)]
-        absent = {peer for loop in unanswered for peer in _find_peers(loop, logs.trace)}
+    trace = logs.trace
+    if is_of_real_servers(trace):
+        yield from _find_lone_loops(logs)
+    for log in _list_current(logs):
+        loops = [loop for loop in _find_loops(log, finished, cut_off) if loop.lasts and loop.is_new]
+        unanswered = [loop for loop in loops if _is_about_minority(loop, trace)]
+        absent = {
+            peer for loop in unanswered for peer in _find_peers(loop, trace) | _find_ids(loop)
+        }
         for loop in loops:
-            peers = _find_peers(loop, logs.trace)
+            peers = _find_peers(loop, trace)
             if loop not in unanswered and not (peers and peers <= absent):
-                shapes.add(loop.shape)
-    return shapes
+                yield loop
 
 
-def _find_lone_loops(logs: Logs) -> set[str]:
-    """Returns the errors that a log without events repeats long after the others have ended.
+def _list_current(logs: Logs) -> list[RunLog]:
+    """Returns the logs with events, and known servers' other logs that end no earlier.
+
+    After a rotation, the file that has the errors often has no election.
+    """
+    every = list(map(logs.named, logs.texts))
+    current = [log for log in every if len(log.rows)]
+    if is_of_real_servers(logs.trace) and len(current) < len(every):
+        end = max(map(_find_written_end, every))
+        silent = [log for log in every if not len(log.rows)]
+        current += [log for log in silent if _find_written_end(log) >= max(end - LASTING_NS, 1)]
+    return current
+
+
+def _find_written_end(log: RunLog) -> int:
+    """Returns the last timestamp in a log, or 0. Without events, it is not on the run's clock."""
+    times = log.searched.table(*log.searched.ending).times.comparable
+    return int(times[times != 0][-1:].sum())
+
+
+def _find_lone_loops(logs: Logs) -> Iterator[Loop]:
+    """Yields the errors that a log without events repeats long after the others have ended.
 
     The last lines of a survivor may all be complaints, while the logs of the dead look healthy.
     """
     every = list(map(logs.named, logs.texts))
-    if all(len(log.rows) for log in every):
-        return set()
-    endings = {log: log.around(log.length) for log in every}
-    times = {log: one.table.times.comparable for log, one in endings.items() if one.table}
-    ends = [own[own != 0][-1] for log, own in times.items() if len(log.rows) and own.any()]
-    if not ends:
-        return set()
-    shapes: set[str] = set()
-    for log in (log for log in times if not len(log.rows)):
-        stretch = endings[log]
-        is_late = (times[log] != 0) & (times[log] > max(ends) + LASTING_NS)
-        counts = np.bincount(stretch.shapes.codes[is_late & stretch.search(SOUNDS_BAD)])
-        shapes.update(stretch.shapes.labels[code] for code in np.flatnonzero(counts >= MIN_LINES))
-    return shapes
+    silent = [log for log in every if not len(log.rows)]
+    end = max((_find_written_end(log) for log in every if silent and len(log.rows)), default=0)
+    for log in silent if end else ():
+        table = log.searched.table(*log.searched.ending)
+        is_late = table.times.comparable > end + LASTING_NS
+        counts = np.bincount(table.shapes.codes[is_late & table.search(SOUNDS_BAD)])
+        yield from (Loop(table.shapes.labels[code]) for code in np.flatnonzero(counts >= MIN_LINES))
 
 
 def _is_about_minority(loop: Loop, trace: Trace) -> bool:
@@ -112,44 +143,77 @@ def _find_peers(loop: Loop, trace: Trace) -> set[str]:
     names = dict.fromkeys(re.sub(r"\d+$", r"\\d+", re.escape(name)) for name in trace.processes)
     any_peer = ADDRESS if is_of_real_servers(trace) else rf"\b(?:{'|'.join(names)})\b"
     # A line names its writer first, if at all.
-    return {peer for line in loop.examples for peer in re.findall(any_peer, line)[-1:]}
+    return {
+        peer for line in loop.examples for peer in re.findall(any_peer, line)[-1:]
+    } or _find_ids(loop)
 
 
-def _find_loops(
-    log: RunLog, since: int, least_ns: int, excused: Collection[str] = ()
-) -> Iterator[Loop]:
-    """Yields the loops that begin after an event of the run, and last for some time."""
-    if log.text is None or not len(log.rows) or since < 0:
+def _find_ids(loop: Loop) -> set[str]:
+    """Returns the ids of the peers that some lines name, with or without their addresses."""
+    return {peer for line in loop.examples for peer in re.findall(PEER_ID, line)}
+
+
+def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Iterator[Loop]:
+    """Yields the loops that follow an event of the run, apart from those of `excused` processes."""
+    if log.text is None or not _may_have_loop(log, since):
         return
-    numbers, texts = log.text.ending
-    after = int(np.searchsorted(numbers, log.locate(np.array([since]))[0], "right"))
-    if len(numbers) - after < MIN_LINES or matching(texts[after:], SOUNDS_BAD).sum() < MIN_LINES:
-        return  # That is much cheaper than finding shapes.
     faults = log.execution.derive(Faults)
     if not is_of_real_servers(log.trace) and (faults.stopped or faults.lasting):
         return  # The test has asked for these errors.
+    from tracekit.inputs.lines.gravity import find_complaints
 
-    stretch, start = log.since(since)
-    assert stretch.table is not None, "the log has text"
-    heads = start + np.flatnonzero(stretch.table.is_head[start:])
-    signals = heads[stretch.search(f"{trouble.SIGNAL}|{trouble.CTRL_C}")[heads]]
+    stretch, start = _read_since(log, since)
+    table = stretch.table
+    assert table is not None, "the log has text"
+    heads = start + np.flatnonzero(table.is_head[start:])
+    is_signal = stretch.search(f"{trouble.SIGNAL}|{trouble.CTRL_C}")
+    is_signal |= isin(stretch.rows, np.flatnonzero(log.trace.named(server.STOPPING)))
+    signals = heads[is_signal[heads]]
     heads = heads[heads < _find_shutdown(stretch, signals)]
-    if len(signals):
-        least_ns = server.SHUTDOWN_NS
+    least_ns = server.SHUTDOWN_NS if len(signals) else LASTING_NS
 
-    codes = stretch.shapes.codes
-    errors = heads[
-        find_complaints(stretch.table.take(heads), SOUNDS_BAD)
-        | (stretch.table.take(heads).levels >= 4)
-    ]
-    errors = errors[stretch.rows[errors] < 0]
-    errors = errors[~stretch.subjects.among(excused)[errors]]
-    for code in np.flatnonzero(np.bincount(codes[errors]) >= MIN_LINES):
-        own = errors[codes[errors] == code]
-        was_usual = 2 * (codes[:start] == code).sum() * len(heads) > len(own) * start
-        if not was_usual and _goes_on(own, heads) and _lasts(stretch, own, heads[-1], least_ns):
-            examples = [stretch.table.message(at) for at in own[-SAMPLE:].tolist()]
-            yield Loop(stretch.shapes.labels[code], examples)
+    is_on_clock = stretch.times is not None and len(log.rows) > 0
+    counted = heads[~stretch.subjects.among(excused)[heads]]
+    tally = Tally(stretch.shapes.codes.astype(np.int64), counted, start)
+    has_grown = tally.find_grown(start, len(stretch) - start)
+    codes = np.flatnonzero(tally.after >= MIN_LINES)
+    last = tally.last[codes]
+    gravity = np.array(stretch.rate(last.tolist()))
+    is_error = find_complaints(table.take(last), SOUNDS_BAD) | (table.causes[last] >= 0)
+    is_error |= (gravity >= Gravity.ERROR) & (gravity < Gravity.TESTER)
+    for at in np.flatnonzero(is_error | (gravity == Gravity.WARNING)).tolist():
+        own = tally.find_lines(codes[at])
+        if _goes_on(own, heads) and (is_error[at] or not _has_paused(stretch, own, heads[-1])):
+            yield Loop(
+                shape=stretch.shapes.labels[codes[at]],
+                examples=list(map(table.with_cause, own[-SAMPLE:].tolist())),
+                is_error=bool(is_error[at]),
+                is_new=bool(has_grown[codes[at]] and stretch.rows[own[-1]] < 0),
+                lasts=_lasts(stretch, own, heads[-1], least_ns),
+                last_ns=int(stretch.times[own[-1]]) if is_on_clock else None,
+            )
+
+
+def _read_since(log: RunLog, since: int) -> tuple[Stretch, int]:
+    """Like `RunLog.since`, but a log without events has its own times, and -1 means its start."""
+    if since >= 0 and len(log.rows):
+        return log.since(since)
+    stretch = log.around(log.length)
+    if stretch.times is None and stretch.table and stretch.table.times.comparable.any():
+        from tracekit.inputs.lines.times import in_order
+
+        stretch = replace(stretch, times=in_order(stretch.table.times.comparable))
+    return stretch, 0
+
+
+def _may_have_loop(log: RunLog, since: int) -> bool:
+    """Looks at the last lines, which is much cheaper than finding shapes."""
+    numbers, texts = log.searched.ending
+    line = log.locate(np.array([since]))[0] if since >= 0 else 0
+    after = int(np.searchsorted(numbers, line, "right"))
+    if len(numbers) - after < MIN_LINES:
+        return False
+    return bool(matching(texts[after:], f"{SOUNDS_BAD}|{trouble.MAY_WARN}").sum() >= MIN_LINES)
 
 
 def _find_shutdown(stretch: Stretch, signals: Int64) -> int:
@@ -165,11 +229,21 @@ def _goes_on(own: Int64, heads: Int64) -> bool:
     return bool(len(heads) - rounds[-1] <= MIN_LINES + 2 * np.median(np.diff(rounds)))
 
 
+def _has_paused(stretch: Stretch, own: Int64, end: int) -> bool:
+    """Whether a log goes on for much longer than the pauses between some of its lines."""
+    if stretch.times is None:
+        return False
+    longest = int(np.diff(stretch.times[own]).max())
+    return bool(stretch.times[end] - stretch.times[own[-1]] > max(2 * longest, LASTING_NS))
+
+
 def _lasts(stretch: Stretch, own: Int64, end: int, least_ns: int) -> bool:
     if stretch.times is None:
-        return not least_ns or len(own) >= LASTING_COUNT
+        return len(own) >= LASTING_COUNT
     elapsed = stretch.times[own] - stretch.times[own[0]]
     length = int(stretch.times[end] - stretch.times[own[0]])
-    if length < LASTING_NS:
-        return not least_ns
-    return length >= least_ns and len(unique(elapsed // (length // SLICES + 1))) >= MIN_SLICES
+    if length < least_ns:
+        return False
+    slice_ns = length // SLICES + 1
+    bursts = 1 + int((np.diff(elapsed) > slice_ns).sum())
+    return bursts >= MIN_BURSTS or len(unique(elapsed // slice_ns)) >= MIN_SLICES

@@ -37,7 +37,7 @@ def may_end_wait(shape: Shape, account: Account, overdue: Overdue, logs: Logs) -
         return True
 
     clauses = _find_meanings(stretch.text(int(first[0])), account)
-    if not clauses or any(clause.name.rpartition(".")[2] in EXCUSES for clause in clauses):
+    if any(clause.name.rpartition(".")[2] in EXCUSES for clause in clauses):
         return True
     is_ordered = first_open in log.rows or stretch.times is not None
     if is_ordered and not is_alike[start:].any():
@@ -46,13 +46,17 @@ def may_end_wait(shape: Shape, account: Account, overdue: Overdue, logs: Logs) -
 
 
 def _find_meanings(text: str, account: Account) -> list[Clause]:
-    """Returns the verbs of the templates whose words a line has, whatever their endings are."""
+    """Returns the verbs of the templates whose words a line has, whatever their endings are.
+
+    If it lacks a word of each template, it may mean any of them.
+    """
+    lines = [parse_line(use.line) for use in account.templates]
     clauses: list[Clause] = []
-    for line in (parse_line(use.line) for use in account.templates):
+    for line in lines:
         stems = list(map(stem_of, fixed_words(line)))
         if stems and all(stem in text.lower() for stem in stems):
             clauses += line.clauses
-    return clauses
+    return clauses or [clause for line in lines for clause in line.clauses]
 
 
 def _may_close(clause: Clause, work: Work) -> bool:

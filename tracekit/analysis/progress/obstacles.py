@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from tracekit.analysis.progress.lines.logs import NO_TIME, Logs
 from tracekit.analysis.progress.overdue import find_overdue
-from tracekit.analysis.stall import Outage, Stall, State
+from tracekit.analysis.stall import Note, Outage, Stall, State
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.rules.work import Work, chronology_of
@@ -24,6 +24,15 @@ class Obstacle(NamedTuple):
     why: Statement
     step: str
 
+    def add_to(self, remark: Stall | None) -> Stall | None:
+        """Returns a remark that states this doubt too, for a user who did not ask for the check."""
+        if self in (LOST_LINES, SILENCE) or (remark and remark.kind != "errors"):
+            return remark
+        sentence = f"The logs leave progress in doubt: {self.why}."
+        if remark is None:
+            return Stall(state=State.NOTED, kind="doubt", summary=sentence)
+        return replace(remark, notes=(Note(sentence), *remark.notes))
+
     @classmethod
     def of(cls, sentence: str, step: str) -> Obstacle:
         """Returns one that more events would remove."""
@@ -36,8 +45,8 @@ PARTIAL_OUTAGE = Obstacle.of(
     "a server is not serving, and no log shows that the others are", MORE_LOGS
 )
 ERROR_LOOP = Obstacle.of(
-    "errors repeat up to the end, and no work has finished since they began",
-    "read the errors below; if they are harmless, add lines or a history that show work being done",
+    "errors or warnings repeat up to the end, and no work has finished since they began",
+    "read them below; if they are harmless, add lines or a history that show work being done",
 )
 SILENCE = Obstacle.of(
     "the servers print only their changes, so a stall is silent, and no tester has passed the run",
@@ -49,6 +58,8 @@ LOST_LINES = Obstacle(
 )
 
 
+LAST_ECHO_NS = 2 * 10**9
+"""The errors of an outage may go on this long after it."""
 OF_SERVICE = ("election", "outage")
 """The kinds of work that the servers' timeline gives."""
 
@@ -68,9 +79,19 @@ class Health(NamedTuple):
     may_go_on: tuple[str, ...] = ()
 
     @property
+    def is_down(self) -> bool:
+        """Whether the logs end during an outage."""
+        return any(outage.is_open for outage in self.outages)
+
+    @property
     def has_quotes(self) -> bool:
         """Whether an open outage shows how the logs end."""
         return any(outage.is_open and outage.quotes for outage in self.outages)
+
+    def has_recovered_from(self, last_ns: int | None) -> bool:
+        """Whether errors that were last logged at some time have ended with an outage."""
+        ends = (outage.to_ns + LAST_ECHO_NS for outage in self.outages if not outage.is_open)
+        return last_ns is not None and any(last_ns < end for end in ends)
 
     def retell(self, stall: Stall) -> Stall:
         """Adds what the timeline knows to the story of a wait for service."""

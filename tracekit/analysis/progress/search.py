@@ -10,18 +10,18 @@ from importlib import import_module
 import numpy as np
 
 from tracekit.analysis.progress.endings import (
+    add_skipped_logs,
     remark_on,
-    summarize_last_errors,
     summarize_loops,
+    summarize_servers,
     summarize_unjudged,
 )
 from tracekit.analysis.progress.faults import find_shutdown
-from tracekit.analysis.progress.lines.logs import Logs
+from tracekit.analysis.progress.lines.logs import Logs, is_of_real_servers
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.analysis.progress.loops import (
     find_blocking_loops,
     find_final_loops,
-    is_of_real_servers,
 )
 from tracekit.analysis.progress.obstacles import (
     ERROR_LOOP,
@@ -45,7 +45,7 @@ from tracekit.analysis.summary.model import LogSummary
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable
 from tracekit.checks import WORK_FOR
-from tracekit.checks.rules.work import MIN_RETRIES, OPEN, Work, chronology_of
+from tracekit.checks.rules.work import MIN_RETRIES, NO_ROWS, OPEN, Work, chronology_of
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import find_texts
 from tracekit.inputs.lines.texts import Text
@@ -64,8 +64,9 @@ class StallSearch:
     ----------
     finished: how many pieces of work were done, by their name.
     undescribed: the lines that would show whether other work was done.
-    obstacle: what else keeps the run from passing, if that was asked for.
+    obstacle: what else keeps the run from passing.
     summary: what the logs say, as far as the run needs that.
+    basis: what a pass would rest on, if that is less than requests that were served.
     """
 
     stall: Stall | None
@@ -74,6 +75,7 @@ class StallSearch:
     obstacle: Obstacle | None = None
     summary: LogSummary | None = None
     outages: tuple[Outage, ...] = ()
+    basis: str = ""
 
 
 def search(
@@ -114,12 +116,30 @@ def search(
     stall = _combine(stall, death)
     stall = _combine(stall, find_missed_target(execution))
 
-    loops = _find_loops_since_work(whole, logs, works, waits) if is_asked else set()
+    is_known = is_of_real_servers(logs.trace)
+    loops: set[str] = set()
+    if (is_asked or is_known) and logs.texts and not has_passed_test(whole):
+        loops = _find_loops_since_work(logs, works, waits, health)
+    obstacle = health.obstacle or (ERROR_LOOP if loops else None)
+    if obstacle is None and (is_asked or is_known):
+        obstacle = next(find_missing_evidence(logs, works), None)
+
     waits = [(doubt, one) for doubt, one in waits if stall or one.work.kind in OF_SERVICE]
     if summary is None and not health.has_quotes:
-        summary = _summarize(whole, stall, waits, loops, is_judged, has_failed)
+        summary = _summarize(whole, stall, loops, is_judged, has_failed)
+    if summary is None and is_known and whole.texts:
+        summary = _summarize_servers(
+            whole,
+            loops,
+            has_story=health.has_quotes or bool(stall and stall.quotes),
+            is_waiting=bool(waits),
+            has_passed=not stall and not obstacle,
+        )
     if stall is None or stall.state is State.NOTED:
-        stall = find_churn(logs) or _add_errors(stall, remark_on(summary, whole), waits, logs)
+        errors = None if health.has_quotes else remark_on(summary, whole)
+        stall = find_churn(logs) or _add_errors(stall, errors, waits, logs)
+    if not is_asked and obstacle and not health.is_down:
+        stall = obstacle.add_to(stall)
     if failed_test:
         stall = _add_test_failure(stall, failed_test, logs)
     elif stall and not death and has_passed_test(whole):
@@ -128,12 +148,9 @@ def search(
             stall = replace(stall, state=State.SUSPECTED, advice=MAY_BE_INTENDED)
         stall = stall if is_asked else None
 
-    obstacle = health.obstacle or (ERROR_LOOP if loops else None)
-    if is_asked and obstacle is None:
-        obstacle = next(find_missing_evidence(logs, works), None)
-    return StallSearch(
-        stall, _count_finished(works), undescribed, obstacle, summary, health.outages
-    )
+    finished = _count_finished(works)
+    basis = _state_basis(works)
+    return StallSearch(stall, finished, undescribed, obstacle, summary, health.outages, basis)
 
 
 def _is_told(doubt: Doubt, overdue: Overdue, is_asked: bool, is_judged: bool) -> bool:
@@ -158,13 +175,32 @@ def _find_health(logs: Logs, waits: Waits) -> Health:
     return find_health(logs, [(doubt, one) for doubt, one in waits if one.work.kind in OF_SERVICE])
 
 
-def _find_loops_since_work(whole: Logs, logs: Logs, works: list[Work], waits: Waits) -> set[str]:
-    """Returns the shapes of the errors that keep a run from passing."""
-    if not works or not logs.texts or has_passed_test(whole):
-        return set()
-    closed = np.concatenate([work.closed for work in works])
+def _find_loops_since_work(logs: Logs, works: list[Work], waits: Waits, health: Health) -> set[str]:
+    """Returns the shapes of the loops that keep a run from passing.
+
+    A mere warning counts if nothing shows that requests are served.
+    """
+    closed = np.concatenate([NO_ROWS, *(work.closed for work in works)])
     cut_off = {name for doubt, one in waits if doubt is Doubt.CUT_OFF for name in one.wait.waiting}
-    return find_blocking_loops(logs, logs.execution.derive(chronology_of).last(closed), cut_off)
+    finished = logs.execution.derive(chronology_of).last(closed)
+    if finished < 0 and not is_of_real_servers(logs.trace):
+        return set()
+    is_only_service = all(work.kind in OF_SERVICE for work in works)
+    loops = find_blocking_loops(logs, finished, cut_off)
+    return {
+        loop.shape
+        for loop in loops
+        if (loop.is_error or is_only_service) and not health.has_recovered_from(loop.last_ns)
+    }
+
+
+def _state_basis(works: list[Work]) -> str:
+    """Says what the logs show of a cluster's service, unless they show other work too."""
+    if not works or any(work.kind not in OF_SERVICE for work in works):
+        return ""
+    has_elections = any(work.pieces == "elections" for work in works)
+    shown = "a leader was elected" if has_elections else "the servers said that they serve"
+    return f"{shown}; the logs do not show requests"
 
 
 def _has_unused_template(trace: Trace) -> bool:
@@ -221,7 +257,6 @@ def _is_unknown_to_draft(work: Work, trace: Trace) -> bool:
 def _summarize(
     logs: Logs,
     stall: Stall | None,
-    waits: Waits,
     loops: set[str],
     is_judged: bool,
     has_failed: bool,
@@ -231,9 +266,19 @@ def _summarize(
         return None
     if has_failed or not is_judged:
         return summarize_unjudged(logs, has_failed)
-    if is_of_real_servers(logs.trace) and waits and not loops:
-        return summarize_last_errors(logs)
+    if is_of_real_servers(logs.trace):
+        return None
     return summarize_loops(logs, loops or find_final_loops(logs))
+
+
+def _summarize_servers(
+    logs: Logs, loops: set[str], *, has_story: bool, is_waiting: bool, has_passed: bool
+) -> LogSummary | None:
+    """What known servers' logs say. A stall or an open outage with a story quotes its own loops."""
+    if not loops and not has_story:
+        loops = find_final_loops(logs)
+    summary = summarize_servers(logs, loops, is_waiting and not has_story)
+    return (summary if has_passed else add_skipped_logs(summary, logs)) or None
 
 
 def _add_errors(

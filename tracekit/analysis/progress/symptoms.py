@@ -49,7 +49,7 @@ def _find_death_in(log: RunLog) -> Stall | None:
     is_work = shows_work(trace)[log.rows]
     last_lines[trace.process[log.rows[is_work]]] = log.numbers[is_work]
     first_end = int(last_lines[last_lines > 0].min(initial=log.length)) if is_work.any() else 0
-    line = log.text.find_last(ANY_PANIC, first_end - 1)
+    line = log.searched.find_last(ANY_PANIC, first_end - 1)
     panic = find_panic(log.around(line), trace) if line else None
     if panic is None or panic.process in log.execution.derive(Faults).stopped:
         return None
@@ -165,7 +165,7 @@ def quote_failed_test(logs: Logs) -> list[Quote]:
         if (
             log.text
             and len(log.rows)
-            and (line := log.text.find_last(FAILS, log.numbers[-1] - NEARBY))
+            and (line := log.searched.find_last(FAILS, log.numbers[-1] - NEARBY))
         ):
             from tracekit.analysis.summary.testers import find_failures
 
@@ -198,6 +198,6 @@ def has_passed_test(logs: Logs) -> bool:
     return any(
         log.text
         and len(log.rows)
-        and log.text.find_last(PASSES, log.numbers[-1] - LINES_AFTER_PASS)
+        and log.searched.find_last(PASSES, log.numbers[-1] - LINES_AFTER_PASS)
         for log in map(logs.named, logs.texts)
     )

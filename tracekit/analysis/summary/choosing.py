@@ -21,11 +21,11 @@ import pyarrow as pa
 
 from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.digest import count_entries
-from tracekit.analysis.summary.model import LogSummary, Part
+from tracekit.analysis.summary.model import LAST_ERRORS, LogSummary, Part
 from tracekit.analysis.summary.one_log import CountedLog
 from tracekit.analysis.summary.tally import Tally
 from tracekit.base.arrays import Bool, Int64, order_by
-from tracekit.inputs.lines.levels import Gravity
+from tracekit.inputs.lines.levels import Gravity, Level
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.parse.values import Values
 
@@ -53,16 +53,37 @@ def summarize(texts: Mapping[str, Text], harmless: Mapping[str, Int64] | None = 
 def summarize_shapes(texts: Mapping[str, Text], wanted: Collection[str]) -> LogSummary:
     """Quotes only the errors whose first lines have some shapes, the commonest first."""
     logs = _count(texts, {})
-    if not _without_passed(logs):
+    errors = _Shapes(logs).quote_loops(wanted)[:MAX_LOOPS] if _without_passed(logs) else []
+    return _assemble(texts, logs, {Part.ERRORS: errors})
+
+
+def summarize_last_errors(
+    texts: Mapping[str, Text], loops: Collection[str], is_waiting: bool
+) -> LogSummary:
+    """Quotes some `loops`, and the last errors that differ from each other.
+
+    is_waiting: the logs end while a server waits, so its last complaints may say why.
+    """
+    logs = _count(texts, {})
+    if not logs:
         return _assemble(texts, logs, {})
     shapes = _Shapes(logs)
-    is_wanted = [words.partition("\n")[0] in wanted for words in shapes.words.labels]
-    ranked = _sort(np.flatnonzero(is_wanted), -shapes.near_end)
+    is_error = (shapes.levels >= Level.ERROR) | (shapes.gravity == Gravity.PANIC)
+    # A server that shuts down logs errors about that, which would push out the earlier ones.
+    latest = _sort(np.flatnonzero(is_error), shapes.is_aside, -shapes.last)
+    repeated = {one.source: one for one in shapes.quote_loops(loops)}
     errors = [
-        replace(one, is_recent=True, complains=True)
-        for one in shapes.quote_distinct(ranked, set())[:MAX_LOOPS]
+        repeated.get(one.source, replace(one, is_recent=one.is_recent and is_waiting))
+        for one in shapes.quote_distinct(latest, set())
     ]
-    return _assemble(texts, logs, {Part.ERRORS: errors})
+    others = [one for one in repeated.values() if one not in errors[:LAST_ERRORS]]
+    parts = {Part.ERRORS: [one for one in errors if one not in others], Part.REPEATED: others}
+    if is_waiting and not others:
+        warnings = shapes.quote_trouble(
+            (shapes.gravity == Gravity.WARNING) & shapes.is_recent, set()
+        )
+        parts[Part.WARNINGS] = [one for one in warnings if one.complains]
+    return replace(_assemble(texts, logs, parts), is_brief=True)
 
 
 def _count(texts: Mapping[str, Text], harmless: Mapping[str, Int64]) -> list[CountedLog]:
@@ -134,6 +155,7 @@ class _Shapes:
         self.first = self._combine(np.minimum, [self._first])
         self.last = self._combine(np.maximum, [self._last])
         self.gravity = self._combine(np.maximum, [log.gravity for log in logs])
+        self.levels = self._combine(np.maximum, [log.last_lines.levels for log in logs])
         self.counts = self._combine(np.add, [log.counts for log in logs])
         self.near_end = self._combine(np.add, [log.count_near_end() for log in logs])
         self.is_recent = self._combine(np.maximum, [log.is_recent for log in logs]) > 0
@@ -195,6 +217,13 @@ class _Shapes:
             if len(distinct) == MAX_QUOTES:
                 break
         return (distinct + similar)[:MAX_QUOTES]
+
+    def quote_loops(self, wanted: Collection[str]) -> list[Quote]:
+        """Quotes the entries whose first lines have some shapes, the commonest first."""
+        is_wanted = [words.partition("\n")[0] in wanted for words in self.words.labels]
+        ranked = _sort(np.flatnonzero(is_wanted), -self.near_end)
+        loops = self.quote_distinct(ranked, set())
+        return [replace(one, is_recent=True, complains=True) for one in loops]
 
     def quote_panics(self) -> list[Quote]:
         """Quotes some panics."""

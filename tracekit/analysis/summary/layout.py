@@ -17,6 +17,7 @@ from tracekit.analysis.summary.model import TROUBLE, LogSummary, Part
 from tracekit.base.locations import parse_place
 from tracekit.base.spelling import common_prefix
 from tracekit.base.words import clean, count, shorten_within
+from tracekit.inputs.lines.levels import without_header
 from tracekit.inputs.lines.times import NO_DATE
 from tracekit.inputs.parse.times.rollovers import DAY
 
@@ -27,6 +28,7 @@ LABEL = 14
 MIN_WIDTH = 50
 SHORT, LONG, WHOLE = 2, 4, 20
 """The rows that one line may take: if room is scarce, usually, and with ``-v``."""
+BRIEF_ROWS = 6
 HALF_A_YEAR = 180
 MAX_NAME = 24
 MAX_WORD = 32
@@ -42,6 +44,8 @@ TURNS = {
 """For each part, the turn in which each of its quotes may take rows."""
 LAST_TURN = 6
 MINOR_WAITS = 3
+PACKAGE = r"^(?:Caused by: )?(?:[a-z]\w*\.)*(?=[A-Z])"
+"""Matches what comes before the name of an exception."""
 ALIKE = "Lines that differ only in numbers count as one."
 
 Blocks = dict[tuple[Part, Quote], list[str]]
@@ -57,6 +61,8 @@ def lay_out(summary: LogSummary, width: int, rows: int | None = ROWS) -> list[st
             for part, quotes in summary.parts.items()
             for one in quotes
         }
+    elif summary.is_brief:
+        blocks = _fit_brief(summary.select_brief(), wording, width)
     else:
         blocks = _fit(summary, wording, width, rows - 1)
 
@@ -64,6 +70,8 @@ def lay_out(summary: LogSummary, width: int, rows: int | None = ROWS) -> list[st
     for part, quotes in summary.parts.items():
         own = [row for one in in_order(quotes) for row in blocks.get((part, one), ())]
         lines += [f"{'' if at else part:<{LABEL}}{row}" for at, row in enumerate(own)]
+    if summary.is_brief and rows is not None:
+        return lines
     hints = [f"Not read: the last {count(summary.unread, 'log')}."] if summary.unread else []
     if any(one.count > 1 or one.others for part, one in blocks if part is not Part.BLOCKED):
         hints.append(ALIKE)
@@ -98,6 +106,18 @@ def _fit(summary: LogSummary, wording: Wording, width: int, room: int) -> Blocks
             if sum(map(len, wider.values())) <= room:
                 blocks = wider
                 break
+    return blocks
+
+
+def _fit_brief(summary: LogSummary, wording: Wording, width: int) -> Blocks:
+    """Shares a few rows among all quotes. A short one leaves its rows to the others."""
+    chosen = [(part, one) for part, quotes in summary.parts.items() for one in quotes]
+    chosen.sort(key=lambda key: len(wording.wrap_entry(key[1], width, BRIEF_ROWS)))
+    blocks: Blocks = {}
+    for part, one in chosen:
+        room = BRIEF_ROWS - sum(map(len, blocks.values()))
+        share = min(room // (len(chosen) - len(blocks)), LONG)
+        blocks[part, one] = wording.wrap_entry(one, width, share)
     return blocks
 
 
@@ -166,11 +186,20 @@ class Wording:
         name = self._containers.get(log, log)
         return self._names.get(name, name)
 
+    def _lead(self, one: Quote) -> str:
+        when = self.when(one)
+        return when if when.endswith("×") or not when else f"{when} "
+
+    def wrap_entry(self, one: Quote, width: int, most: int) -> list[str]:
+        """Returns at most `most` rows for a quote and its exception, without its logger's header."""
+        bare = self.what(replace(one, text=without_header(one.text)))
+        causes = [re.sub(PACKAGE, "", line.text) for line in one.details]
+        text = ": ".join([bare.rstrip(":."), *causes]) if causes else bare
+        return _wrap(self._lead(one), text, self.where(one), width, most)[:most]
+
     def wrap(self, one: Quote, width: int, most: int) -> list[str]:
         """Returns the rows of a quote. Each of its lines takes `most` rows at most."""
-        when = self.when(one)
-        lead = when if when.endswith("×") or not when else f"{when} "
-        rows = _wrap(lead, self.what(one), self.where(one), width, most)
+        rows = _wrap(self._lead(one), self.what(one), self.where(one), width, most)
         for detail in one.details:
             rows += [f"  {row}" for row in _wrap("", detail.text, "", width - 2, most)]
         return rows

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from enum import StrEnum
+from typing import Any
 
 from tracekit.analysis.stall import Quote
 from tracekit.base.immutable import immutable_value
@@ -22,6 +23,8 @@ class Part(StrEnum):
     REPEATED = "REPEATED"
 
 
+LAST_ERRORS = 2
+"""A brief summary shows this many errors, and one loop."""
 TROUBLE = (Part.TEST, Part.PANIC, Part.BLOCKED, Part.ERRORS, Part.WARNINGS)
 """The parts that a healthy log need not have."""
 
@@ -35,12 +38,14 @@ class LogSummary:
     files, lines: the files, and how many of their lines were read.
     parts: the quotes of each part that has any, the most telling first.
     unread: how many logs were left out, because there were too many.
+    is_brief: whether it has only a known server's last errors and its loops, and gets a few lines.
     """
 
     files: tuple[str, ...]
     lines: int
     parts: Mapping[Part, tuple[Quote, ...]]
     unread: int = 0
+    is_brief: bool = False
 
     def __bool__(self) -> bool:
         return bool(self.parts)
@@ -56,6 +61,25 @@ class LogSummary:
         parts = {part: tuple(filter(is_wanted, own)) for part, own in self.parts.items()}
         return replace(self, parts={part: own for part, own in parts.items() if own})
 
+    def select_brief(self) -> LogSummary:
+        """Returns the quotes that a brief summary shows by default."""
+        most = {Part.ERRORS: LAST_ERRORS}
+        return replace(
+            self, parts={part: own[: most.get(part, 1)] for part, own in self.parts.items()}
+        )
+
+    def list_last_errors(self) -> list[dict[str, Any]]:
+        """Returns the quotes of a brief summary, as the JSON contract has them."""
+        parts = self.select_brief().parts if self.is_brief else {}
+        return [
+            replace(one, role="repeated" if part is Part.REPEATED else "error").to_json()
+            | {"exception": one.details[0].text if one.details else None}
+            for part, quotes in parts.items()
+            for one in quotes
+        ]
+
     def beside_violation(self) -> LogSummary:
         """Returns what is still worth reading if a check has found what went wrong."""
+        if self.is_brief:
+            return self
         return self.only(Part.TEST, Part.PANIC, Part.BLOCKED) or self.only(Part.ERRORS)

@@ -10,7 +10,7 @@ import numpy as np
 
 from tracekit.analysis.stall import Quote
 from tracekit.base.arrays import Bool
-from tracekit.english.trouble import GOROUTINE, RACE
+from tracekit.english.trouble import GOROUTINE, RACE, TRACEBACK
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
@@ -47,6 +47,9 @@ def read_stack(table: LineTable, at: int) -> list[int]:
 
     if RACE in head:
         return [at + line for line in _read_race(stack)]
+
+    if stack.search(f"^{TRACEBACK}")[1:2].any():  # A logger has printed it below its line.
+        return [at, *read_stack(table, at + 1)]
 
     lines = [0]
     # Rust and Java's loggers print the message below.

@@ -42,8 +42,18 @@ def find_failures(table: LineTable) -> list[list[int]]:
         is_of_package = table.take(slice(failure.verdict, None)).message(0).startswith("FAIL ")
         failures.append(sorted(lines) if is_of_package else lines)
     if not failures:
-        failures = [[at] for at in np.flatnonzero(table.search(headers.FAILS)).tolist()]
+        verdicts = np.flatnonzero(table.search(headers.FAILS))[-MAX_FAILURES:].tolist()
+        failures = [[at, *_find_exception(table, at)] for at in verdicts]
     return failures[-MAX_FAILURES:]
+
+
+def _find_exception(table: LineTable, verdict: int) -> list[int]:
+    """Returns the line below JUnit's verdict that says why the test failed."""
+    lines = table.take(slice(verdict, verdict + 3))
+    if not lines.search(headers.at_start(headers.JUNIT_FAILS))[0]:
+        return []
+    is_reason = lines.search(headers.at_start(r"(?: +=> )?(?:\w+\.)+[A-Z]"))
+    return [verdict + int(at) for at in np.flatnonzero(is_reason)[:1]]
 
 
 def ends_with_pass(ending: LineTable) -> bool:

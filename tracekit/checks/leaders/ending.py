@@ -18,6 +18,8 @@ from tracekit.execution import Execution, transient
 from tracekit.trace.trace import has_several_logs
 from tracekit.vocabulary import server
 
+BETWEEN_ATTEMPTS = "the logs end between two attempts, and none has succeeded"
+
 
 class Ending:
     """The end of one group's timeline. Events are positions, and servers are codes, of its view.
@@ -132,6 +134,13 @@ class Ending:
         has_gone_on = last_work[deaths.server] > self.time[deaths.at] + grace
         return self.cluster.sort(deaths.at[~has_gone_on])
 
+    def find_last_retreats(self) -> Int64:
+        """Returns where servers ended by going back to a leader that they had lost several times."""
+        if self.is_shut_down or len(self.waiting):
+            return self.last.at[:0]
+        last = self.last[isin(self.last.at, self.rest.at) & (self.last.state == State.UNSURE)]
+        return last.at[self.view.named("raft.learn_leader")[last.at]]
+
     def find_doubt(self) -> str:
         """Says why the cluster may be down although nobody is `waiting`, or returns nothing."""
         signs = self.availability.signs.by("at")
@@ -146,7 +155,7 @@ class Ending:
         if not len(self.rest) or self.others:
             return ""
         if len(self.attempts) and np.ptp(self.time[self.attempts.at]) > ELECTION_NS:
-            return "the logs end between two attempts, and none has succeeded"
+            return BETWEEN_ATTEMPTS
         if self.leader < 0 and self._had_own_leader:
             return "the last leader has lost its role, and the logs name no successor"
         if self.leader < 0 and not (self.last.state == State.SERVING).any():

@@ -63,6 +63,7 @@ def find_signs(roles: Roles, reigns: Reigns, time: Int64) -> Signs:
         shows[find_candidacies(roles)] = State.WAITING
         shows[_find_lasting_retreats(roles, reigns, shows, time)] = State.SERVING
         shows[view.named(*NEEDS_LEADER) | (roles.leads & view.named("lock.keep"))] = State.SERVING
+        shows[_find_blind_returns(roles, time)] = State.UNSURE
     shows[view.kind(Kind.RESTART) | view.named("zab.start", server.STARTED)] = State.STARTING
     shows[view.kind(Kind.CRASH) | view.named(server.FATAL)] = State.DEAD
     shows[view.named(server.STOPPING)] = State.STOPPED
@@ -86,6 +87,22 @@ def find_candidacies(roles: Roles) -> Bool:
     # In a server's log, a line that repeats a pre-candidate's state is another attempt.
     repeats = roles.tentative & view.named("raft.state") & view.present("raft.role")
     return roles.stands | repeats
+
+
+def _find_blind_returns(roles: Roles, time: Int64) -> Int64:
+    """Returns where a server follows its old leader again, only to lose it once more.
+
+    After each lost pre-vote, Kafka goes back to its last leader without having heard from it
+    (KIP-996). One such return may be real. In a series, none shows that the leader lives.
+    """
+    view = roles.view
+    if view.trace.run.system != "Kafka KRaft":
+        return np.empty(0, np.int64)
+    is_return = view.named("raft.learn_leader") & (view.before(roles.tentative) == 1)
+    returns = np.flatnonzero(is_return & (view.before(roles.term) == roles.term))
+    is_repeated = np.diff(view.process[returns]) == 0
+    is_repeated &= (np.diff(roles.term[returns]) == 0) & (np.diff(time[returns]) < ELECTION_NS)
+    return np.concatenate([returns[:-1][is_repeated], returns[1:][is_repeated]])
 
 
 def _find_lasting_retreats(

@@ -163,10 +163,11 @@ def find_texts(trace: Trace) -> dict[str, Text]:
     """The logs of a run that say more than their events, by name."""
     files = LogFiles(trace)
     lengths = {account.source: account.total for account in trace.accounts}
+    has_marks = any(name.startswith("server.") for name in trace.names)
     in_own_words = {
         account.source.rpartition(" in ")[2]
         for account in trace.accounts
-        if account.templates or account.reader.endswith("server-log")
+        if account.templates or account.reader.endswith("server-log") or has_marks
     }
     paths = [path for path in files.paths if files.name(path) in in_own_words]
     with_runs = {

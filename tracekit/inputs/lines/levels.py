@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from enum import IntEnum
 
 import numpy as np
@@ -70,6 +71,11 @@ _IN_HEADER = (
     rf"|(?i:[\[<\t|] *(?P<delimited>{_WORD}) *[\]>\t|])"
     rf"|(?i:(?:^|\d:\d\d:\d\d\S* +)(?P<first>{_WORD})(?::|  |\[))"
 )
+_BRACKETS = r"\[(?:[^\[\]]|\[[^\[\]]*\])*\]"
+_HEADER_PARTS = (
+    rf"(?:{_BRACKETS}(?: |(?=\[))|(?:{IN_CAPITALS}):? |[-|#] |[DINWEFC] \| |\d+:[A-Z] "
+    r"|(?:\w+\.){2,}[\w$]+ - )+"
+)
 
 
 def read_levels(lines: pa.Array) -> Int64:
@@ -81,6 +87,16 @@ def read_levels(lines: pa.Array) -> Int64:
     headers = pc.utf8_slice_codeunits(lines.filter(is_open), 0, HEADER)
     levels[is_open] = _extract(headers, _IN_HEADER)
     return levels
+
+
+def without_header(message: str) -> str:
+    """Removes the level, the thread and the logger from the start of a line without a time.
+
+    >>> without_header("[myid:2] - ERROR [SyncThread:2:Journal@48] - The disk is full")
+    'The disk is full'
+    """
+    header = re.match(_HEADER_PARTS, message[: 4 * HEADER])
+    return (header and message[header.end() :]) or message
 
 
 def _extract(lines: pa.Array, expression: str) -> Int64:

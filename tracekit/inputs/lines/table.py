@@ -148,6 +148,11 @@ class LineTable:
             line = f"{line[: MAX_MESSAGE // 2]} … {line[-MAX_MESSAGE // 2 :]}"
         return re.sub(r"\s+", " ", message_first(line) or without_time(line)).strip()
 
+    def with_cause(self, at: int) -> str:
+        """Returns the `message` of an entry, followed by that of its last exception."""
+        cause = int(self.causes[at])
+        return self.message(at) if cause < 0 else f"{self.message(at)} {self.message(cause)}"
+
     def place(self, at: int) -> str:
         """Returns the ``file:line`` of a position. See `Text.oldest_first` for the sign."""
         return f"{self.file}:{abs(self.numbers[at])}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -13,9 +14,10 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import allowed, shared
+from tracekit.base.threads import parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.newest_first import find_reversed
@@ -35,6 +37,8 @@ REACH = 20_000
 ENDING = 2000
 MAX_UNWRAPPED = 32 << 20
 """A file with more bytes keeps its wrapper and its order, since changing them takes all of it."""
+MAX_SIFTED = 64 << 20
+"""If the sifted lines have more bytes, the oldest are dropped."""
 KEPT_SHARE = 1 / 16
 """The share of the memory for the lines of files that several runs search."""
 
@@ -134,6 +138,24 @@ class Text:
             kept = kept.take(np.flatnonzero(is_wanted(kept.numbers)))
         return kept
 
+    def sift(self, pattern: str) -> Text:
+        """Returns the entries whose lines match an RE2 expression, and the last `REACH` lines.
+
+        Several searches of a long log can then share one pass.
+        """
+        sifted: deque[tuple[Int64, pa.Array]] = deque()
+        recent: deque[tuple[Int64, pa.Array, Bool]] = deque()
+        for piece in parallel_stream(partial(_mark_entries, pattern), iter(self.read())):
+            recent.append(piece)
+            while sum(len(numbers) for numbers, _, _ in recent) - len(recent[0][0]) >= REACH:
+                numbers, texts, is_kept = recent.popleft()
+                if is_kept.any():
+                    sifted.append((numbers[is_kept], texts.filter(is_kept)))
+            while sum(texts.nbytes for _, texts in sifted) > MAX_SIFTED:
+                sifted.popleft()
+        pieces = [*sifted, *((numbers, texts) for numbers, texts, _ in recent)]
+        return replace(self, read=pieces.copy, read_ending=None)
+
     def whole(self) -> LineTable:
         """Returns all lines."""
         numbers = [np.empty(0, np.int64)]
@@ -149,6 +171,18 @@ class Text:
             return self
         pieces = [(-numbers[::-1], texts[::-1]) for numbers, texts in self.read()][::-1]
         return replace(self, read=pieces.copy, read_ending=None, is_newest_first=bool)
+
+
+def _mark_entries(pattern: str, piece: tuple[Int64, pa.Array]) -> tuple[Int64, pa.Array, Bool]:
+    """Adds which lines of a piece belong to an entry with a match."""
+    numbers, texts = piece
+    is_match = matching(texts, pattern)
+    if not is_match.any():
+        return numbers, texts, is_match
+    from tracekit.inputs.lines.stacks import find_heads
+
+    heads = find_heads(texts)
+    return numbers, texts, isin(heads, heads[is_match])
 
 
 def is_near(numbers: Int64, around: int) -> Bool:

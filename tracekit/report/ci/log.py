@@ -146,10 +146,11 @@ def summarize(
         lines += _describe_notes(brief, style, width)
     failed = outcome.failed_tests[:SUMMARY_CASES] if several else []
     lines += [describe_test(test, style, width) for test in failed]
-    lines += _describe_findings(cases[:SUMMARY_CASES], style, width)
+    shown = SUMMARY_CASES + sum(case.status is Status.UNREADABLE for case in cases)
+    lines += _describe_findings(cases[:shown], style, width)
 
-    if len(cases) > SUMMARY_CASES:
-        lines.append(f"and {count(len(cases) - SUMMARY_CASES, 'more finding')}")
+    if len(cases) > shown:
+        lines.append(f"and {count(len(cases) - shown, 'more finding')}")
     lines += [""] if cases or failed else []
     lines += _close(outcome.exit_code, seconds, _next_steps(outcome.runs, verbose, report), width)
     return "\n".join([*lines, outcome.tally] if several or outcome.skipped else lines)
@@ -237,7 +238,9 @@ def _describe_findings(cases: Sequence[Case], style: Style, width: int) -> list[
         alike.setdefault((case.status, case.summary), []).append(case)
     lines = []
     for (status, summary), group in alike.items():
-        titles = (f"{one.place}   {one.check}   {one.test}".rstrip() for one in group)
+        titles = [f"{one.place}   {one.check}   {one.test}".rstrip() for one in group]
+        if status is Status.UNREADABLE and len(group) > FEW_RUNS:
+            titles = [f"{group[0].place} and {len(group) - 1:,} more   {group[0].check}"]
         lines += [_labelled(status, title, style) for title in titles]
         lines += [" " * LABEL + line for line in wrapped(summary, width - LABEL)]
     return lines

@@ -19,12 +19,14 @@ import numpy as np
 from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.causes import FAMILIES, with_server_events
 from tracekit.analysis.result import RunResult, TraceSummary
+from tracekit.analysis.summary.model import Part
 from tracekit.base import shell
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
 from tracekit.order.spans import find_instances
 from tracekit.registry import find_check
 from tracekit.report.accounts import describe_accounts, describe_totals
+from tracekit.report.ci.groups import find_test_failure
 from tracekit.report.headline import uncovered, verdict_line, warn_of_stall
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
@@ -119,8 +121,7 @@ class Report:
         is_joined = ", " in path and not os.path.lexists(path)
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
         self.which_lines = "used"
-        test = result.trace.test
-        self.has_failed_test = bool(test and test.has_failed)
+        self.has_failed_test = bool(find_test_failure(result))
 
     @cached_property
     def execution(self) -> Execution:
@@ -204,6 +205,23 @@ class Report:
     def warning(self) -> str:
         """Says that the run is stuck or may be. Otherwise it is empty."""
         return warn_of_stall(self.result)
+
+    @cached_property
+    def setbacks(self) -> list[tuple[str, str]]:
+        """What went wrong although every check holds, each with the anchor that tells it."""
+        from tracekit.report.outages import warn_of_outage
+
+        stall = self.stall.id if self.stall else ""
+        setbacks = [(self.warning, stall)]
+        if self.has_failed_test:
+            setbacks.append(("its test failed", stall))
+        if not self.warning:
+            setbacks.append((warn_of_outage(self.result.outages), ""))
+        summary = self.result.log_summary
+        if summary and summary.is_brief:
+            trouble = "have errors" if Part.ERRORS in summary.parts else "end with warnings"
+            setbacks.append((f"the logs {trouble}", f"{self.prefix}logs"))
+        return [(text, anchor) for text, anchor in setbacks if text]
 
     @property
     def opens_with_stall(self) -> bool:
@@ -315,7 +333,8 @@ class Report:
         """The longest outages with their headings, without the lines that the page may not have."""
         if not self.result.outages:
             return []
-        from tracekit.report.outages import choose_shown, state_outage
+        from tracekit.analysis.stall import choose_shown
+        from tracekit.report.outages import state_outage
 
         shown = choose_shown(self.result.outages)
         trace = self.execution.trace
@@ -354,7 +373,9 @@ class Report:
     def headline(self) -> str:
         """The reason for the verdict, in one line."""
         line = verdict_line(self.result)
-        if self.warning not in line:
+        if self.result.verdict is Verdict.HOLDS:
+            line = "; ".join([line, *(text for text, _ in self.setbacks if text not in line)])
+        elif self.warning not in line:
             line += f"; {self.warning}"
         style, _ = self.badge
         return f"Holds: {line}" if style == "stuck" else line

@@ -4,7 +4,7 @@ People share reports, and such lines may hold secrets.
 
 The exception is input that may have hidden an event. It is the reason for a verdict, so the page
 quotes examples. It also quotes the few lines that show why a run is stuck or that only failing
-runs have, and the summary of logs that could not be judged.
+runs have, the last errors of a known server, and the summary of logs that could not be judged.
 """
 
 from __future__ import annotations
@@ -81,10 +81,14 @@ def may_quote_line(source: str, trace: Trace, choice: str) -> bool:
 
 
 def may_quote_logs(result: RunResult, trace: Trace, choice: str) -> bool:
-    """Whether the summary of the logs has its text. By default, only a run without a verdict does."""
+    """Whether the summary of the logs has its text.
+
+    By default, that goes only for a run without a verdict, and for a known server's last errors.
+    """
     if choice != "used":
         return choice == "all"
-    return result.verdict is Verdict.UNKNOWN and not _user_ignores_lines(trace)
+    is_brief = result.log_summary is not None and result.log_summary.is_brief
+    return (is_brief or result.verdict is Verdict.UNKNOWN) and not _user_ignores_lines(trace)
 
 
 def choose_id_lines(execution: Execution, choice: str) -> Callable[[str], bool]:

@@ -43,6 +43,8 @@ class Section(NamedTuple):
 
 def list_sections(summary: LogSummary, shows_text: bool) -> list[Section]:
     """Words a summary. Without `shows_text`, it has only counts, times and places."""
+    if summary.is_brief:
+        summary = summary.select_brief()
     wording = Wording(summary)
 
     def word(one: Quote) -> Row:

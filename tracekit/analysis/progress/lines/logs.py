@@ -11,17 +11,22 @@ from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.base.arrays import Int64, concat, isin, order_by
 from tracekit.base.locations import parse_place
 from tracekit.checks.rules.work import chronology_of
-from tracekit.english.trouble import SIGNAL
+from tracekit.english.trouble import CRASH, FATAL, MAY_BE_ERROR, SIGNAL, TRACEBACK
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
 from tracekit.inputs.lines.texts import REACH, Text
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import has_several_logs
+from tracekit.trace.trace import Trace, has_several_logs
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED
 
 NO_TIME = -(2**63)
 """Is less than any time. Those without a date are negative."""
+
+
+def is_of_real_servers(trace: Trace) -> bool:
+    """Whether the logs show a known server's elections, but not whether it gets any work done."""
+    return bool(trace.run.system) and not trace.run.is_described and "f" not in trace
 
 
 class RunLog:
@@ -53,6 +58,16 @@ class RunLog:
     def length(self) -> int:
         """The number of its last line."""
         return max(self.text.length if self.text else 0, int(self.numbers.max(initial=0)))
+
+    @cached_property
+    def searched(self) -> Text:
+        """At least its errors, panics and failed tests, and its last lines. It must have `text`."""
+        assert self.text is not None
+        if not is_of_real_servers(self.trace):
+            return self.text  # Its events usually go on to the end, so only that is searched.
+        from tracekit.inputs.parse.runners.headers import FAILS, PASSES
+
+        return self.text.sift("|".join([MAY_BE_ERROR, CRASH, TRACEBACK, FATAL, FAILS, PASSES]))
 
     def locate(self, rows: Int64) -> Int64:
         """For each event of the run, the line of this log's last event until then, or 0."""

@@ -31,9 +31,9 @@ from tracekit.analysis.summary.panics import read_stack
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import count, listed, with_subjects
 from tracekit.checks.leaders import signs
-from tracekit.checks.leaders.availability import DETECTION_NS
+from tracekit.checks.leaders.availability import DETECTION_NS, TAKEOVER_NS
 from tracekit.checks.leaders.check import Leadership, measure_groups
-from tracekit.checks.leaders.ending import Ending, endings_of
+from tracekit.checks.leaders.ending import BETWEEN_ATTEMPTS, Ending, endings_of
 from tracekit.checks.rules.work import chronology_of
 from tracekit.vocabulary import server
 
@@ -53,7 +53,7 @@ def find_health(logs: Logs, waits: Sequence[tuple[Doubt, Overdue]]) -> Health:
     }
     for ending in logs.execution.derive(endings_of):
         if owners.isdisjoint(ending.view.names[code] for code in ending.waiting):
-            if not is_tested and (doubt := ending.find_doubt()):
+            if not is_tested and (doubt := _find_doubt(ending, logs)):
                 obstacles.append(Obstacle.of(doubt, MORE_LOGS))
             continue
         survivors = _find_survivors(ending, logs)
@@ -63,6 +63,20 @@ def find_health(logs: Logs, waits: Sequence[tuple[Doubt, Overdue]]) -> Health:
             outages.append(_tell_open_outage(ending, logs, is_partial=bool(survivors)))
     obstacle = next(iter(obstacles), None)
     return Health(tuple(outages), _find_fatal_exit(logs), obstacle, tuple(may_go_on))
+
+
+def _find_doubt(ending: Ending, logs: Logs) -> str:
+    """Says why a cluster may be down although nobody waits, or returns nothing."""
+    retreats = ending.find_last_retreats()
+    if not len(retreats):
+        return ending.find_doubt()
+    # A server that had no leader would have tried again. A leader without a majority would resign.
+    last = int(ending.time[retreats].max())
+    own = [logs.of(ending.view.name(at)) for at in retreats]
+    others = map(logs.of, ending.others)
+    has_settled = all(log and log.find_last_time() > last + signs.ELECTION_NS for log in own)
+    is_minority = any(log and log.find_last_time() > last - DETECTION_NS for log in others)
+    return "" if has_settled or is_minority else BETWEEN_ATTEMPTS
 
 
 def _find_survivors(ending: Ending, logs: Logs) -> list[str]:
@@ -78,6 +92,9 @@ def _find_survivors(ending: Ending, logs: Logs) -> list[str]:
     # Each side of a partition notices it after its own timeout.
     peers = view.texts(server.PEER, lambda name: view.codes.get(name, -1))
     has_noticed = isin(peers, ending.waiting) & (ending.time >= began - DETECTION_NS)
+    # ZooKeeper names no peer, but then both sides time out together.
+    is_unnamed = view.named(server.UNREACHABLE) & ~view.present(server.PEER)
+    has_noticed |= is_unnamed & (ending.time >= began - TAKEOVER_NS)
     witnesses = set(map(view.name, np.flatnonzero(has_noticed)))
     return [
         name
@@ -108,10 +125,22 @@ def _list_past(group: Leadership, time_of_row: Int64) -> Iterator[Period]:
     is_brief = time[outages.until] - time[outages.at] < LONG_OUTAGE_NS
     for number in np.flatnonzero(~gaps.is_open & ~(outages.is_partial & is_brief)).tolist():
         period = Period(availability, outages[number : number + 1], group.rows, time, group.group)
-        # A cluster that is starting is not down. But an excerpt may begin during an outage.
-        is_starting = period.is_first and period.signs.shows[0] == signs.State.STARTING
-        if not period.is_first or (period.least_ns >= LONG_OUTAGE_NS and not is_starting):
+        if not period.is_first or (period.least_ns >= LONG_OUTAGE_NS and not _is_new(period)):
             yield period
+
+
+def _is_new(period: Period) -> bool:
+    """Whether a cluster waits for its first leader ever. A log may also begin with a restart."""
+    view = period.view
+    if period.new >= 0 and 0 <= period.availability.reigns.term[period.new] <= 1:
+        return True
+    starts = period.signs[period.signs.shows == signs.State.STARTING]
+    last_start = np.full(len(view.names), -1)
+    np.maximum.at(last_start, starts.server, period.time[starts.at])
+    is_first_life = period.time >= last_start[view.process]
+    return bool(
+        (view.named("raft.bootstrap") & is_first_life & (period.time <= period.to_ns)).any()
+    )
 
 
 def _tell_open_outage(ending: Ending, logs: Logs, *, is_partial: bool) -> Outage:

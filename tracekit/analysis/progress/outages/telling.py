@@ -66,6 +66,13 @@ class Period:
         return 0 if self.is_partial else self.to_ns - int(self.time[self.latest])
 
     @property
+    def begins_with_complaint(self) -> bool:
+        """Whether its first sign is only that a server has noticed it, as after a timeout."""
+        if self.view.named(server.UNREACHABLE, server.NOT_SERVING)[self.began]:
+            return True
+        return not self.is_dated and self.began in self.attempts.at
+
+    @property
     def weight(self) -> int:
         """Its length for ranking. If nobody noticed it, its leader was most likely just quiet."""
         return self.to_ns - self.from_ns if self.is_noticed else 0
@@ -99,7 +106,7 @@ def describe(period: Period, trace: Trace) -> Outage:
         to_ns=period.to_ns,
         least_ns=period.least_ns,
         is_open=period.is_open,
-        may_be_longer=not period.is_dated and period.began in period.attempts.at,
+        may_be_longer=period.begins_with_complaint,
         event=trace.event(row),
         source=trace.source(row),
     )
@@ -124,7 +131,7 @@ def tell(period: Period, logs: Logs) -> Outage:
     row = int(period.rows[period.began])
     offset_ns = logs.having(row).find_clock_offset(row)
     outage = replace(describe(period, trace), clock_offset_ns=offset_ns)
-    is_routine = period.weight < LONG_OUTAGE_NS or period.is_first or period.is_partial
+    is_routine = period.weight < LONG_OUTAGE_NS or period.is_partial
     if is_routine and not period.is_open:
         return outage
 

@@ -93,6 +93,9 @@ ANY_SORT = any_of(SORTS)
 FAILURE_REPORT = at_start("=+ (?:FAILURES|ERRORS) =+$", SORTS["unittest fails"])
 """Matches the line from which pytest or unittest reports the failures."""
 
+JUNIT_FAILS = r"\d+\) \w+(?:\[.*\])?\((?:\w+\.)*[A-Z][\w$]*\)$|  JUnit (?:Jupiter|Vintage):\w+:"
+"""Matches the heading of a failure in the console of JUnit 4 or 5. Its exception follows."""
+
 # These tell where a log is worth reading, and take in testers that have no more than a verdict.
 # Behind a time, a bare PASS or FAIL may be the program's own word.
 FAILS = rf"\bTEST FAIL(?:ED)?\b|^FAIL: |{FAILURE_REPORT}|" + at_start(
@@ -100,6 +103,7 @@ FAILS = rf"\bTEST FAIL(?:ED)?\b|^FAIL: |{FAILURE_REPORT}|" + at_start(
     r"(?:=+ )?\d+ (?:failed|(?:\w+, \d+ )*errors?)\b.* in [\d.]+ ?s",
     SORTS["pytest fails"],
     SORTS["pytest timeout"],
+    JUNIT_FAILS,
 )
 PASSES = r"\bTEST PASS(?:ED)?\b|^\s*PASS$|" + at_start(r"\s*(?:--- PASS: |\.\.\. Passed\b)")
 ALL_PASS = "^PASS$|" + at_start(

@@ -37,8 +37,12 @@ def _has_line(text: bytes, phrase: bytes, pattern: bytes) -> bool:
         if at < 0:
             break
         before = text[max(at - MAX_LINE, 0) : at]
-        after = text[at : at + MAX_LINE].partition(b"\n")[0]
-        if re.search(pattern, before.rpartition(b"\n")[2] + after):
+        below = text[at : at + MAX_LINE]
+        after = below.partition(b"\n")[0]
+        # A pattern with a line feed may look at the stack trace below its line.
+        if re.search(
+            pattern, before.rpartition(b"\n")[2] + (below if rb"\n" in pattern else after)
+        ):
             return True
         at = text.find(phrase, at + len(after))
     return False

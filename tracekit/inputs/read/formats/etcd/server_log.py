@@ -17,7 +17,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.english.grammar import PROSE
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.times.dates import iso_time, scale
@@ -201,6 +201,8 @@ def read_logs(path: Path) -> list[ServerLog]:
             "the log has no line about a start, a term or a vote",
             at=str(path),
             found=first_line(data),
+            # A rotated file often has none, and then takes nothing away from the others.
+            kind=None if rejects.unexplained(ELECTION).size else ErrorKind.ALL_IGNORED,
             help="run etcd with --log-level info or debug, and keep the log from its start",
         )
 
