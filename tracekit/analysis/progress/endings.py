@@ -20,7 +20,7 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.base.words import shorten_within
 from tracekit.english.trouble import CRASH, MAY_BE_ERROR
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
-from tracekit.inputs.lines.texts import Text
+from tracekit.inputs.lines.texts import ENDING, Text
 from tracekit.trace.provenance.accounts import DRAFTED
 
 MAX_QUOTES = 4
@@ -43,8 +43,10 @@ def summarize_unjudged(logs: Logs, has_failed: bool) -> LogSummary:
 def summarize_servers(logs: Logs, loops: Collection[str], is_waiting: bool) -> LogSummary:
     """Returns the last errors and the `loops` of known servers. See `summarize_last_errors`."""
     texts = {name: logs.named(name).searched for name in _own_texts(logs)}
-    may_have_errors = any(text.find_last(ANY_ERROR, 0) for text in texts.values())
-    if not (may_have_errors or loops or is_waiting):
+    if not loops and not is_waiting:
+        erring = {name: text for name, text in texts.items() if text.find_last(ANY_ERROR, 0)}
+        texts = {name: text.sift(ANY_ERROR, ENDING) for name, text in erring.items()}
+    if not texts:
         return LogSummary((), 0, {})
     from tracekit.analysis.summary.choosing import summarize_last_errors
 

@@ -42,7 +42,7 @@ class Loop(NamedTuple):
     ----------
     examples: the last few of them, each with its exception.
     is_error: whether they report a failure, and have more than the level of a warning.
-    is_new: whether they were rare before, and gave no events.
+    is_new: whether they gave no events, and were rare while work was done.
     lasts: whether they have gone on for long.
     last_ns: the time of the last one, if it is known on the clock of the run.
     """
@@ -161,10 +161,14 @@ def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Itera
     if not is_of_real_servers(log.trace) and (faults.stopped or faults.lasting):
         return  # The test has asked for these errors.
     from tracekit.inputs.lines.gravity import find_complaints
+    from tracekit.inputs.lines.times import in_order
 
-    stretch, start = _read_since(log, since)
+    stretch, start = log.ending_since(since)
     table = stretch.table
     assert table is not None, "the log has text"
+    on_clock = stretch.times
+    if on_clock is None and table.times.comparable.any():
+        stretch = replace(stretch, times=in_order(table.times.comparable))
     heads = start + np.flatnonzero(table.is_head[start:])
     is_signal = stretch.search(f"{trouble.SIGNAL}|{trouble.CTRL_C}")
     is_signal |= isin(stretch.rows, np.flatnonzero(log.trace.named(server.STOPPING)))
@@ -172,10 +176,10 @@ def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Itera
     heads = heads[heads < _find_shutdown(stretch, signals)]
     least_ns = server.SHUTDOWN_NS if len(signals) else LASTING_NS
 
-    is_on_clock = stretch.times is not None and len(log.rows) > 0
-    counted = heads[~stretch.subjects.among(excused)[heads]]
+    counted = heads[~stretch.subjects.among(excused)[heads]] if excused else heads
     tally = Tally(stretch.shapes.codes.astype(np.int64), counted, start)
-    has_grown = tally.find_grown(start, len(stretch) - start)
+    # A known server shows no work, so its earlier errors are not known to have been harmless.
+    has_grown = tally.find_grown(start, len(stretch) - start) | is_of_real_servers(log.trace)
     codes = np.flatnonzero(tally.after >= MIN_LINES)
     last = tally.last[codes]
     gravity = np.array(stretch.rate(last.tolist()))
@@ -190,30 +194,23 @@ def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Itera
                 is_error=bool(is_error[at]),
                 is_new=bool(has_grown[codes[at]] and stretch.rows[own[-1]] < 0),
                 lasts=_lasts(stretch, own, heads[-1], least_ns),
-                last_ns=int(stretch.times[own[-1]]) if is_on_clock else None,
+                last_ns=None if on_clock is None else int(on_clock[own[-1]]),
             )
 
 
-def _read_since(log: RunLog, since: int) -> tuple[Stretch, int]:
-    """Like `RunLog.since`, but a log without events has its own times, and -1 means its start."""
-    if since >= 0 and len(log.rows):
-        return log.since(since)
-    stretch = log.around(log.length)
-    if stretch.times is None and stretch.table and stretch.table.times.comparable.any():
-        from tracekit.inputs.lines.times import in_order
-
-        stretch = replace(stretch, times=in_order(stretch.table.times.comparable))
-    return stretch, 0
-
-
 def _may_have_loop(log: RunLog, since: int) -> bool:
-    """Looks at the last lines, which is much cheaper than finding shapes."""
+    """Looks at the last lines that sound bad, which is much cheaper than reading all."""
     numbers, texts = log.searched.ending
     line = log.locate(np.array([since]))[0] if since >= 0 else 0
-    after = int(np.searchsorted(numbers, line, "right"))
-    if len(numbers) - after < MIN_LINES:
+    later = texts[int(np.searchsorted(numbers, line, "right")) :]
+    if len(later) < MIN_LINES:
         return False
-    return bool(matching(texts[after:], f"{SOUNDS_BAD}|{trouble.MAY_WARN}").sum() >= MIN_LINES)
+    bad = later.filter(matching(later, f"{SOUNDS_BAD}|{trouble.MAY_WARN}"))
+    if len(bad) < MIN_LINES:
+        return False
+    from tracekit.inputs.lines.shapes import find_shapes
+
+    return bool(np.bincount(find_shapes(bad).codes).max() >= MIN_LINES)
 
 
 def _find_shutdown(stretch: Stretch, signals: Int64) -> int:

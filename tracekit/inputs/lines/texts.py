@@ -138,8 +138,8 @@ class Text:
             kept = kept.take(np.flatnonzero(is_wanted(kept.numbers)))
         return kept
 
-    def sift(self, pattern: str) -> Text:
-        """Returns the entries whose lines match an RE2 expression, and the last `REACH` lines.
+    def sift(self, pattern: str, last: int = REACH) -> Text:
+        """Returns the entries in which an RE2 expression matches, and the `last` lines.
 
         Several searches of a long log can then share one pass.
         """
@@ -147,10 +147,12 @@ class Text:
         recent: deque[tuple[Int64, pa.Array, Bool]] = deque()
         for piece in parallel_stream(partial(_mark_entries, pattern), iter(self.read())):
             recent.append(piece)
-            while sum(len(numbers) for numbers, _, _ in recent) - len(recent[0][0]) >= REACH:
+            while (surplus := sum(len(numbers) for numbers, _, _ in recent) - last) > 0:
                 numbers, texts, is_kept = recent.popleft()
-                if is_kept.any():
-                    sifted.append((numbers[is_kept], texts.filter(is_kept)))
+                if surplus < len(numbers):
+                    recent.appendleft((numbers[surplus:], texts[surplus:], is_kept[surplus:]))
+                if len(kept := np.flatnonzero(is_kept[:surplus])):
+                    sifted.append((numbers[kept], texts.take(kept)))
             while sum(texts.nbytes for _, texts in sifted) > MAX_SIFTED:
                 sifted.popleft()
         pieces = [*sifted, *((numbers, texts) for numbers, texts, _ in recent)]

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import cached_property
+from functools import cached_property, partial
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -14,12 +15,18 @@ from tracekit.checks.rules.work import chronology_of
 from tracekit.english.trouble import CRASH, FATAL, MAY_BE_ERROR, SIGNAL, TRACEBACK
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
-from tracekit.inputs.lines.texts import REACH, Text
+from tracekit.inputs.lines.texts import REACH, Text, is_near
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, has_several_logs
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED
 
+if TYPE_CHECKING:
+    from tracekit.analysis.progress.lines.reading import Reader
+    from tracekit.inputs.lines.table import LineTable
+
+USUAL = REACH // 2
+"""This many lines before an event show what was usual until then."""
 NO_TIME = -(2**63)
 """Is less than any time. Those without a date are negative."""
 
@@ -53,6 +60,7 @@ class RunLog:
             self.rows = rows[order_by(line.array[rows])]
             self.numbers = line.array[self.rows].astype(np.int64)
         self._stretches: dict[int, Stretch] = {}
+        self._endings: dict[int, Stretch] = {}
 
     @property
     def length(self) -> int:
@@ -83,11 +91,34 @@ class RunLog:
         """The lines around an event of the run, and the position of the first one after it."""
         line = int(self.locate(np.array([row]))[0])
         stretch = self.around(line)
+        return stretch, self._find_start(stretch, line, row)
+
+    def ending_since(self, row: int) -> tuple[Stretch, int]:
+        """Like `since`, but only the last lines follow the event, so they have no gap.
+
+        The log must have `text`. A `row` of -1 stands for its start.
+        """
+        assert self.text is not None
+        line = int(self.locate(np.array([row]))[0]) if row >= 0 else 0
+        if line not in self._endings:
+            source = self.searched if line > self.length - USUAL else self.text
+            usual = source.between(line - USUAL, line + 1).whole()
+            later = self.last_lines.take(np.flatnonzero(self.last_lines.numbers > line))
+            self._endings[line] = self._reader().read_lines(usual.followed_by(later))
+        stretch = self._endings[line]
+        return stretch, self._find_start(stretch, line, row)
+
+    @cached_property
+    def last_lines(self) -> LineTable:
+        """Up to `REACH` lines at the end. The log must have `text`."""
+        return self.searched.select(lambda numbers: np.arange(len(numbers))[::-1] < REACH)
+
+    def _find_start(self, stretch: Stretch, line: int, row: int) -> int:
         start = int(np.searchsorted(stretch.numbers, line, "right"))
-        if stretch.times is not None and self.order.time is not None:
+        if stretch.times is not None and self.order.time is not None and row >= 0:
             is_later = concat(stretch.times[start:] >= self.order.time[row], True)
             start += int(np.argmax(is_later))
-        return stretch, start
+        return start
 
     def measure_rest(self, stretch: Stretch, row: int) -> int:
         """How far the log goes on after an event: in ns if the stretch has times, else in lines."""
@@ -130,13 +161,18 @@ class RunLog:
     def around(self, line: int) -> Stretch:
         """The lines near a line number, and the last ones."""
         if line // REACH not in self._stretches:
-            # Most runs need no stretch, and do not pay for these imports.
-            from tracekit.analysis.progress.lines.reading import Reader
-
-            reader = Reader(self.execution, self.rows, self.numbers)
-            stretch = reader.read_lines(self.text, line) if self.text else reader.read_events(line)
+            if self.text:
+                stretch = self._reader().read_lines(self.text.select(partial(is_near, around=line)))
+            else:
+                stretch = self._reader().read_events(line)
             self._stretches[line // REACH] = stretch
         return self._stretches[line // REACH]
+
+    def _reader(self) -> Reader:
+        # Most runs need no stretch, and do not pay for these imports.
+        from tracekit.analysis.progress.lines.reading import Reader
+
+        return Reader(self.execution, self.rows, self.numbers)
 
 
 class Logs:

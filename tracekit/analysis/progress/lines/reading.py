@@ -17,7 +17,7 @@ from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import MAX_QUOTED
 from tracekit.inputs.lines.table import COUNTER, LineTable
-from tracekit.inputs.lines.texts import Text, is_near
+from tracekit.inputs.lines.texts import is_near
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.leftovers import MAX_LINE
@@ -38,19 +38,16 @@ class Reader:
         self.rows = rows
         self.numbers = numbers
 
-    def read_lines(self, text: Text, line: int) -> Stretch:
-        """Reads the lines near a line number, and the last ones."""
-        table = text.select(partial(is_near, around=line))
+    def read_lines(self, table: LineTable) -> Stretch:
+        """Adds what the run knows to some lines."""
         starts = pc.utf8_slice_codeunits(table.texts, 0, MAX_LINE)
         rows = table.find_events(self.rows, self.numbers)
-        writers, subjects = self._find_writers(table.messages, rows)
         return Stretch(
             numbers=table.numbers,
             rows=rows,
-            writers=writers,
-            subjects=subjects,
+            find_writers=lambda: self._find_writers(table.messages, rows),
             shapes=table.shapes,
-            messages=Values.of_texts(table.messages).codes.astype(np.int64),
+            find_messages=lambda: Values.of_texts(table.messages).codes.astype(np.int64),
             times=self._find_times(table, rows),
             text=lambda at: shorten_within(re.sub(COUNTER, "", table.message(at)), MAX_QUOTED),
             place=table.place,
@@ -107,18 +104,19 @@ class Reader:
         _, firsts, shapes = np.unique(sorts, return_index=True, return_inverse=True)
         writers = Values.of(events.process, list(events.processes))
 
+        messages = combine_codes(events.process, events.kind, *codes.values())
+
         def text(at: int) -> str:
             return f"{events.processes[events.process[at]]} {self.execution.text(int(rows[at]))}"
 
         return Stretch(
             numbers=self.numbers[is_kept],
             rows=rows,
-            writers=writers,
-            subjects=writers,
+            find_writers=lambda: (writers, writers),
             shapes=Values.of(
                 shapes.astype(np.int32), [self.execution.text(row) for row in rows[firsts]]
             ),
-            messages=factorize(combine_codes(events.process, events.kind, *codes.values()))[1],
+            find_messages=lambda: factorize(messages)[1],
             times=None if self.order.time is None else self.order.time[rows],
             text=text,
             place=lambda at: self.trace.source(rows[at]) or self.trace.event(rows[at]),

@@ -30,9 +30,9 @@ class Stretch:
     ----------
     numbers: each line's number in its log.
     rows: the event that the line gave, or -1.
-    writers, subjects: who wrote the line, and the first process that it names.
+    find_writers: returns `writers` and `subjects`, which take long and are often not needed.
     shapes: its words, without numbers and punctuation.
-    messages: codes that are equal for lines that differ only in their timestamps.
+    find_messages: returns `messages`.
     times: on the clock of the run's events, or None.
     text, place: the line at a position without its timestamp, and its ``file:line``.
     search: finds the lines that match an RE2 expression.
@@ -41,10 +41,9 @@ class Stretch:
 
     numbers: Int64
     rows: Int64
-    writers: Values
-    subjects: Values
+    find_writers: Callable[[], tuple[Values, Values]]
     shapes: Values
-    messages: Int64
+    find_messages: Callable[[], Int64]
     times: Int64 | None
     text: Callable[[int], str]
     place: Callable[[int], str]
@@ -53,6 +52,25 @@ class Stretch:
 
     def __len__(self) -> int:
         return len(self.numbers)
+
+    @cached_property
+    def _names(self) -> tuple[Values, Values]:
+        return self.find_writers()
+
+    @property
+    def writers(self) -> Values:
+        """Who wrote each line."""
+        return self._names[0]
+
+    @property
+    def subjects(self) -> Values:
+        """The first process that each line names."""
+        return self._names[1]
+
+    @cached_property
+    def messages(self) -> Int64:
+        """Codes that are equal for lines that differ only in their timestamps."""
+        return self.find_messages()
 
     @cached_property
     def groups(self) -> Int64:
