@@ -223,7 +223,8 @@ def _find_shutdown(stretch: Stretch, signals: Int64) -> int:
 def _goes_on(own: Int64, heads: Int64) -> bool:
     """Whether not many more entries follow the last round than lie between two rounds."""
     rounds = np.searchsorted(heads, own)
-    return bool(len(heads) - rounds[-1] <= MIN_LINES + 2 * np.median(np.diff(rounds)))
+    pauses = np.diff(rounds)
+    return bool(len(heads) - rounds[-1] <= MIN_LINES + max(2 * np.median(pauses), pauses.max()))
 
 
 def _has_paused(stretch: Stretch, own: Int64, end: int) -> bool:

@@ -68,6 +68,7 @@ AS_SKIPPED, DISMISSED, HARMLESS, LISTED_APART = range(4)
 """How to report a line that the reader skipped: with the reader's reason, as ignored by the user,
 as not being an event, or not at all because another list has it."""
 NO_CLUES = Clues()
+MOST_LINES = 0.9
 SAMPLE = 4000
 """How many used lines the others are compared with."""
 MAX_SHAPES = 200
@@ -295,11 +296,14 @@ class Ledger(Rejects):
         indexes = np.flatnonzero(self.status == UNEXPLAINED)
         if not len(indexes):
             return indexes
-        texts = self.take(indexes)
+        # In a server's log these are nearly all lines, and a copy costs more than the search.
+        has_texts = not self._spell_rows and not self._lazy_text
+        is_whole = has_texts and len(indexes) > MOST_LINES * len(self.status)
+        texts = self.texts if is_whole else self.take(indexes)
         matches = numbers_of(match_regex(texts, expression))
         if unless:
             matches = matches & ~numbers_of(match_regex(texts, unless))
-        lines: Int64 = indexes[matches] + self.offset
+        lines: Int64 = indexes[matches[indexes] if is_whole else matches] + self.offset
         return lines
 
     def doubt(self, lines: Numbers) -> None:
