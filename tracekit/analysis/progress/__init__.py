@@ -13,7 +13,7 @@ rounds. Each protocol declares its work (`tracekit.checks.rules.work`).
     symptoms.py    panics, missed targets, leaders that do not last, and failed tests
     outages/       when the servers' logs show their cluster to be down, and why
     last_states.py where Raft servers that print only their changes were left
-    loops.py       errors that repeat up to the end
+    loops.py       errors and warnings that repeat up to the end
     obstacles.py   what keeps a run that is not stuck from passing
     endings.py     how much of the summary of its logs a run gets
     search.py      runs these steps

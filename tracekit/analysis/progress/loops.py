@@ -64,8 +64,10 @@ def find_final_loops(logs: Logs) -> set[str]:
         if is_of_real_servers(trace):
             # One real server's election says nothing about the health of another.
             steps = log.rows[(is_step & ~trace.named(server.NOT_SERVING))[log.rows]]
-            own = _find_loops(log, log.order.last(steps))
+            own = list(_find_loops(log, log.order.last(steps)))
             loops += [one for one in own if one.lasts]
+            if own and _ends_last(log, logs):  # A crash may have cut the loop short.
+                loops += [one for one in own if one.is_error and one.is_new]
         else:
             own = _find_loops(log, log.order.last(np.flatnonzero(is_step)))
             loops += [one for one in own if one.lasts and one.is_error and one.is_new]
@@ -100,17 +102,15 @@ def _list_current(logs: Logs) -> list[RunLog]:
     """
     every = list(map(logs.named, logs.texts))
     current = [log for log in every if len(log.rows)]
-    if is_of_real_servers(logs.trace) and len(current) < len(every):
-        end = max(map(_find_written_end, every))
-        silent = [log for log in every if not len(log.rows)]
-        current += [log for log in silent if _find_written_end(log) >= max(end - LASTING_NS, 1)]
+    if is_of_real_servers(logs.trace):
+        silent = [log for log in every if not len(log.rows) and log.written_end]
+        current += [log for log in silent if _ends_last(log, logs)]
     return current
 
 
-def _find_written_end(log: RunLog) -> int:
-    """Returns the last timestamp in a log, or 0. Without events, it is not on the run's clock."""
-    times = log.searched.table(*log.searched.ending).times.comparable
-    return int(times[times != 0][-1:].sum())
+def _ends_last(log: RunLog, logs: Logs) -> bool:
+    """Whether no other log goes on for much longer."""
+    return all(log.written_end + LASTING_NS > logs.named(name).written_end for name in logs.texts)
 
 
 def _find_lone_loops(logs: Logs) -> Iterator[Loop]:
@@ -120,7 +120,7 @@ def _find_lone_loops(logs: Logs) -> Iterator[Loop]:
     """
     every = list(map(logs.named, logs.texts))
     silent = [log for log in every if not len(log.rows)]
-    end = max((_find_written_end(log) for log in every if silent and len(log.rows)), default=0)
+    end = max((log.written_end for log in every if silent and len(log.rows)), default=0)
     for log in silent if end else ():
         table = log.searched.table(*log.searched.ending)
         is_late = table.times.comparable > end + LASTING_NS
@@ -187,13 +187,16 @@ def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Itera
     is_error |= (gravity >= Gravity.ERROR) & (gravity < Gravity.TESTER)
     for at in np.flatnonzero(is_error | (gravity == Gravity.WARNING)).tolist():
         own = tally.find_lines(codes[at])
+        lasts = _lasts(stretch, own, heads[-1], least_ns)
+        if len(signals) and not lasts:
+            continue  # Its peers were stopped first.
         if _goes_on(own, heads) and (is_error[at] or not _has_paused(stretch, own, heads[-1])):
             yield Loop(
                 shape=stretch.shapes.labels[codes[at]],
                 examples=list(map(table.with_cause, own[-SAMPLE:].tolist())),
                 is_error=bool(is_error[at]),
                 is_new=bool(has_grown[codes[at]] and stretch.rows[own[-1]] < 0),
-                lasts=_lasts(stretch, own, heads[-1], least_ns),
+                lasts=lasts,
                 last_ns=None if on_clock is None else int(on_clock[own[-1]]),
             )
 

@@ -24,7 +24,7 @@ from tracekit.analysis.summary.digest import count_entries
 from tracekit.analysis.summary.model import LAST_ERRORS, LogSummary, Part
 from tracekit.analysis.summary.one_log import CountedLog
 from tracekit.analysis.summary.tally import Tally
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.inputs.lines.levels import Gravity, Level
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.parse.values import Values
@@ -68,8 +68,9 @@ def summarize_last_errors(
     if not logs:
         return _assemble(texts, logs, {})
     shapes = _Shapes(logs)
-    is_error = (shapes.levels >= Level.ERROR) | (shapes.gravity == Gravity.PANIC)
-    # A server that shuts down logs errors about that, which would push out the earlier ones.
+    # The errors of a final shutdown are routine, and would push out the earlier ones.
+    is_error = (shapes.levels == Level.ERROR) & ~shapes.is_of_shutdown
+    is_error |= isin(shapes.gravity, (Gravity.FATAL, Gravity.PANIC))
     latest = _sort(np.flatnonzero(is_error), shapes.is_aside, -shapes.last)
     repeated = {one.source: one for one in shapes.quote_loops(loops)}
     errors = [
@@ -160,6 +161,7 @@ class _Shapes:
         self.near_end = self._combine(np.add, [log.count_near_end() for log in logs])
         self.is_recent = self._combine(np.maximum, [log.is_recent for log in logs]) > 0
         self.most_near_end = self._combine(np.maximum, [log.count_near_end() for log in logs])
+        self.is_of_shutdown = self._combine(np.minimum, [log.is_of_shutdown for log in logs]) > 0
         asides = [log.is_of_shutdown | log.is_fragment for log in logs]
         self.is_aside = self._combine(np.minimum, asides) > 0
 

@@ -113,6 +113,12 @@ class RunLog:
         """Up to `REACH` lines at the end. The log must have `text`."""
         return self.searched.select(lambda numbers: np.arange(len(numbers))[::-1] < REACH)
 
+    @cached_property
+    def written_end(self) -> int:
+        """Its last timestamp, or 0. A log without events has no time on the run's clock."""
+        times = self.searched.table(*self.searched.ending).times.comparable
+        return int(times[times != 0][-1:].sum())
+
     def _find_start(self, stretch: Stretch, line: int, row: int) -> int:
         start = int(np.searchsorted(stretch.numbers, line, "right"))
         if stretch.times is not None and self.order.time is not None and row >= 0:

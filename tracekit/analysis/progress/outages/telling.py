@@ -131,7 +131,7 @@ def tell(period: Period, logs: Logs) -> Outage:
     row = int(period.rows[period.began])
     offset_ns = logs.having(row).find_clock_offset(row)
     outage = replace(describe(period, trace), clock_offset_ns=offset_ns)
-    is_routine = period.weight < LONG_OUTAGE_NS or period.is_partial
+    is_routine = period.weight < LONG_OUTAGE_NS or period.is_first or period.is_partial
     if is_routine and not period.is_open:
         return outage
 
