@@ -1,8 +1,29 @@
-"""How logs spell trouble, in RE2 expressions."""
+"""How logs spell trouble, in RE2 expressions, and how bad it sounds."""
 
 from __future__ import annotations
 
 import re
+from enum import IntEnum
+
+
+class Gravity(IntEnum):
+    """How bad a line sounds, by its level and its words."""
+
+    ROUTINE = 0
+    NEGATIVE = 1
+    """It has words such as "still" or "not"."""
+    REFUSAL = 2
+    """It has words such as "rejects", or is a failure at the level DEBUG."""
+    COMPLAINT = 3
+    """It has words of failure, but its level is INFO."""
+    WARNING = 4
+    FAILURE = 5
+    """It has words of failure, and no level."""
+    ERROR = 6
+    FATAL = 7
+    PANIC = 8
+    TESTER = 9
+
 
 FAILURE = (
     r"(?i)(?:^|[^\w./-])(?:fail(?:s|ed|ing|ure)?|errors?|err|fatal|exception|refused|denied|cannot"

@@ -97,6 +97,10 @@ ENDINGS = {
     "a warning that ends": (repeat(WARNING, 10, 40, 2), "holds"),
     "five warnings": (repeat(WARNING, 45, 90, 10), "holds"),
     "a lost follower": (repeat("[WARN]  raft: cannot reach 10.0.0.2:7000", 30, 90, 5), "holds"),
+    "a lost database": (
+        repeat("[WARN]  api: a write failed\na.IOException: cannot reach db:5432", 30, 90, 5),
+        "unknown",
+    ),
     "two lost followers": (
         [(at, f"[WARN]  raft: cannot reach 10.0.0.{2 + at % 2}:7000") for at in range(30, 90)],
         "unknown",
@@ -120,6 +124,11 @@ def test_a_loop_at_random_times_counts_however_long_the_log_is(seed):
     length = draw.choice([2000, 3 * texts.REACH])
     lines = [(2 + at // 2, WARNING if draw.random() < 0.1 else ROUTINE) for at in range(length)]
     assert tracekit.analyze(write(ELECTED + lines), checks="progress").exit_code == 3
+
+
+def test_a_flood_counts_although_the_last_lines_cover_only_seconds():
+    flood = [(second, EXCEPTION) for second in range(10, 22) for _ in range(texts.REACH // 10)]
+    assert tracekit.analyze(write(ELECTED + flood), checks="progress").exit_code == 3
 
 
 def test_a_warning_from_before_the_election_is_no_excuse():

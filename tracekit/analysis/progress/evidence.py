@@ -24,7 +24,7 @@ from tracekit.base.arrays import Int64, concat, isin
 from tracekit.checks.rules.pieces import name_processes
 from tracekit.checks.rules.work import NO_EVENT
 from tracekit.english.labels import BEFORE_PEER_NUMBER
-from tracekit.inputs.lines.levels import Gravity
+from tracekit.english.trouble import Gravity
 
 MAX_SUSPECTS = 9
 MAX_SILENT = 2

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import replace
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -15,11 +14,14 @@ from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.summary.tally import Tally
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.english import trouble
-from tracekit.english.trouble import SOUNDS_BAD
-from tracekit.inputs.lines.levels import Gravity
+from tracekit.english.trouble import SOUNDS_BAD, Gravity
+from tracekit.inputs.lines.texts import REACH
 from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import server
+
+if TYPE_CHECKING:
+    from tracekit.inputs.lines.table import LineTable
 
 ADDRESS = r"[\w.-]*[A-Za-z.][\w.-]*:\d{4,5}\b"
 PEER_ID = r"\b(?:remote[\w-]*|peer|to)\W{1,3}([0-9a-f]{12,16})\b"
@@ -40,7 +42,7 @@ class Loop(NamedTuple):
 
     Attributes
     ----------
-    examples: the last few of them, each with its exception.
+    examples: the last few of them. One that has no words of failure comes with its exception.
     is_error: whether they report a failure, and have more than the level of a warning.
     is_new: whether they gave no events, and were rare while work was done.
     lasts: whether they have gone on for long.
@@ -69,7 +71,7 @@ def find_final_loops(logs: Logs) -> set[str]:
             if own and _ends_last(log, logs):  # A crash may have cut the loop short.
                 loops += [one for one in own if one.is_error and one.is_new]
         else:
-            own = _find_loops(log, log.order.last(np.flatnonzero(is_step)))
+            own = list(_find_loops(log, log.order.last(np.flatnonzero(is_step))))
             loops += [one for one in own if one.lasts and one.is_error and one.is_new]
     return {loop.shape for loop in loops}
 
@@ -143,9 +145,8 @@ def _find_peers(loop: Loop, trace: Trace) -> set[str]:
     names = dict.fromkeys(re.sub(r"\d+$", r"\\d+", re.escape(name)) for name in trace.processes)
     any_peer = ADDRESS if is_of_real_servers(trace) else rf"\b(?:{'|'.join(names)})\b"
     # A line names its writer first, if at all.
-    return {
-        peer for line in loop.examples for peer in re.findall(any_peer, line)[-1:]
-    } or _find_ids(loop)
+    peers = {peer for line in loop.examples for peer in re.findall(any_peer, line)[-1:]}
+    return peers or _find_ids(loop)
 
 
 def _find_ids(loop: Loop) -> set[str]:
@@ -157,47 +158,42 @@ def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Itera
     """Yields the loops that follow an event of the run, apart from those of `excused` processes."""
     if log.text is None or not _may_have_loop(log, since):
         return
+    is_real = is_of_real_servers(log.trace)
     faults = log.execution.derive(Faults)
-    if not is_of_real_servers(log.trace) and (faults.stopped or faults.lasting):
+    if not is_real and (faults.stopped or faults.lasting):
         return  # The test has asked for these errors.
     from tracekit.inputs.lines.gravity import find_complaints
-    from tracekit.inputs.lines.times import in_order
 
     stretch, start = log.ending_since(since)
     table = stretch.table
     assert table is not None, "the log has text"
-    on_clock = stretch.times
-    if on_clock is None and table.times.comparable.any():
-        stretch = replace(stretch, times=in_order(table.times.comparable))
-    heads = start + np.flatnonzero(table.is_head[start:])
-    is_signal = stretch.search(f"{trouble.SIGNAL}|{trouble.CTRL_C}")
-    is_signal |= isin(stretch.rows, np.flatnonzero(log.trace.named(server.STOPPING)))
-    signals = heads[is_signal[heads]]
-    heads = heads[heads < _find_shutdown(stretch, signals)]
-    least_ns = server.SHUTDOWN_NS if len(signals) else LASTING_NS
-
+    ending = _Ending(stretch, table, start, log.trace)
+    heads = ending.heads
     counted = heads[~stretch.subjects.among(excused)[heads]] if excused else heads
     tally = Tally(stretch.shapes.codes.astype(np.int64), counted, start)
     # A known server shows no work, so its earlier errors are not known to have been harmless.
-    has_grown = tally.find_grown(start, len(stretch) - start) | is_of_real_servers(log.trace)
+    has_grown = tally.find_grown(start, len(stretch) - start) | is_real
+
     codes = np.flatnonzero(tally.after >= MIN_LINES)
     last = tally.last[codes]
-    gravity = np.array(stretch.rate(last.tolist()))
-    is_error = find_complaints(table.take(last), SOUNDS_BAD) | (table.causes[last] >= 0)
-    is_error |= (gravity >= Gravity.ERROR) & (gravity < Gravity.TESTER)
-    for at in np.flatnonzero(is_error | (gravity == Gravity.WARNING)).tolist():
-        own = tally.find_lines(codes[at])
-        lasts = _lasts(stretch, own, heads[-1], least_ns)
-        if len(signals) and not lasts:
-            continue  # Its peers were stopped first.
-        if _goes_on(own, heads) and (is_error[at] or not _has_paused(stretch, own, heads[-1])):
+    complaints = find_complaints(table.take(last), SOUNDS_BAD)
+    for code, gravity, complains in zip(
+        codes, stretch.rate(last.tolist()), complaints, strict=True
+    ):
+        own = tally.find_lines(int(code))
+        is_error = complains or table.causes[own[-1]] >= 0
+        is_error = is_error or Gravity.ERROR <= gravity < Gravity.TESTER
+        if not is_error and (gravity != Gravity.WARNING or ending.has_paused(own)):
+            continue
+        if ending.goes_on(own):
+            quote = table.message if complains else table.with_cause
             yield Loop(
-                shape=stretch.shapes.labels[codes[at]],
-                examples=list(map(table.with_cause, own[-SAMPLE:].tolist())),
-                is_error=bool(is_error[at]),
-                is_new=bool(has_grown[codes[at]] and stretch.rows[own[-1]] < 0),
-                lasts=lasts,
-                last_ns=None if on_clock is None else int(on_clock[own[-1]]),
+                shape=stretch.shapes.labels[code],
+                examples=list(map(quote, own[-SAMPLE:].tolist())),
+                is_error=bool(is_error),
+                is_new=bool(has_grown[code] and stretch.rows[own[-1]] < 0),
+                lasts=ending.lasts(own),
+                last_ns=None if stretch.times is None else int(stretch.times[own[-1]]),
             )
 
 
@@ -216,35 +212,55 @@ def _may_have_loop(log: RunLog, since: int) -> bool:
     return bool(np.bincount(find_shapes(bad).codes).max() >= MIN_LINES)
 
 
-def _find_shutdown(stretch: Stretch, signals: Int64) -> int:
-    """The position of the signal that ends a log, or else its length."""
-    if stretch.times is not None:
-        signals = signals[stretch.times[-1] - stretch.times[signals] < server.SHUTDOWN_NS]
-    return int(signals.min(initial=len(stretch)))
+class _Ending:
+    """The entries of a log from some position on, up to its end or its final shutdown.
 
+    The methods take the positions of one shape's entries, each of which is a *round*.
+    """
 
-def _goes_on(own: Int64, heads: Int64) -> bool:
-    """Whether not many more entries follow the last round than lie between two rounds."""
-    rounds = np.searchsorted(heads, own)
-    pauses = np.diff(rounds)
-    return bool(len(heads) - rounds[-1] <= MIN_LINES + max(2 * np.median(pauses), pauses.max()))
+    def __init__(self, stretch: Stretch, table: LineTable, start: int, trace: Trace) -> None:
+        from tracekit.inputs.lines.times import in_order
 
+        self._times = stretch.times
+        if self._times is None and table.times.comparable.any():
+            self._times = in_order(table.times.comparable)
 
-def _has_paused(stretch: Stretch, own: Int64, end: int) -> bool:
-    """Whether a log goes on for much longer than the pauses between some of its lines."""
-    if stretch.times is None:
-        return False
-    longest = int(np.diff(stretch.times[own]).max())
-    return bool(stretch.times[end] - stretch.times[own[-1]] > max(2 * longest, LASTING_NS))
+        heads = start + np.flatnonzero(table.is_head[start:])
+        is_signal = stretch.search(f"{trouble.SIGNAL}|{trouble.CTRL_C}")
+        is_signal |= isin(stretch.rows, np.flatnonzero(trace.named(server.STOPPING)))
+        signals = heads[is_signal[heads]]
+        self._is_stopped = len(signals) > 0
+        self._is_flooded = len(stretch) - start >= REACH and not self._is_stopped
+        if self._times is not None:
+            signals = signals[self._times[-1] - self._times[signals] < server.SHUTDOWN_NS]
+        self.heads = heads[heads < signals.min(initial=len(stretch))]
 
+    def goes_on(self, own: Int64) -> bool:
+        """Whether not many more entries follow the last round than lie between two rounds."""
+        if self._is_stopped and not self.lasts(own):
+            return False  # Its peers were stopped first.
+        rounds = np.searchsorted(self.heads, own)
+        pauses = np.diff(rounds)
+        slack = MIN_LINES + max(2 * np.median(pauses), pauses.max())
+        return bool(len(self.heads) - rounds[-1] <= slack)
 
-def _lasts(stretch: Stretch, own: Int64, end: int, least_ns: int) -> bool:
-    if stretch.times is None:
-        return len(own) >= LASTING_COUNT
-    elapsed = stretch.times[own] - stretch.times[own[0]]
-    length = int(stretch.times[end] - stretch.times[own[0]])
-    if length < least_ns:
-        return False
-    slice_ns = length // SLICES + 1
-    bursts = 1 + int((np.diff(elapsed) > slice_ns).sum())
-    return bursts >= MIN_BURSTS or len(unique(elapsed // slice_ns)) >= MIN_SLICES
+    def has_paused(self, own: Int64) -> bool:
+        """Whether much more time follows the last round than lies between two rounds."""
+        if self._times is None:
+            return False
+        longest = int(np.diff(self._times[own]).max())
+        quiet = self._times[self.heads[-1]] - self._times[own[-1]]
+        return bool(quiet > max(2 * longest, LASTING_NS))
+
+    def lasts(self, own: Int64) -> bool:
+        """Whether the rounds are spread over a long time."""
+        if self._times is None:
+            return len(own) >= LASTING_COUNT
+        elapsed = self._times[own] - self._times[own[0]]
+        length = int(self._times[self.heads[-1]] - self._times[own[0]])
+        if length < (server.SHUTDOWN_NS if self._is_stopped else LASTING_NS):
+            # A flood can fill all the lines that are read within a few seconds.
+            return self._is_flooded and len(own) >= LASTING_COUNT
+        slice_ns = length // SLICES + 1
+        bursts = 1 + int((np.diff(elapsed) > slice_ns).sum())
+        return bursts >= MIN_BURSTS or len(unique(elapsed // slice_ns)) >= MIN_SLICES

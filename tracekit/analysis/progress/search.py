@@ -148,9 +148,15 @@ def search(
             stall = replace(stall, state=State.SUSPECTED, advice=MAY_BE_INTENDED)
         stall = stall if is_asked else None
 
-    finished = _count_finished(works)
-    basis = _state_basis(works)
-    return StallSearch(stall, finished, undescribed, obstacle, summary, health.outages, basis)
+    return StallSearch(
+        stall=stall,
+        finished=_count_finished(works),
+        undescribed=undescribed,
+        obstacle=obstacle,
+        summary=summary,
+        outages=health.outages,
+        basis=_state_basis(works),
+    )
 
 
 def _is_told(doubt: Doubt, overdue: Overdue, is_asked: bool, is_judged: bool) -> bool:

@@ -25,7 +25,8 @@ from tracekit.analysis.summary.model import LAST_ERRORS, LogSummary, Part
 from tracekit.analysis.summary.one_log import CountedLog
 from tracekit.analysis.summary.tally import Tally
 from tracekit.base.arrays import Bool, Int64, isin, order_by
-from tracekit.inputs.lines.levels import Gravity, Level
+from tracekit.english.trouble import Gravity
+from tracekit.inputs.lines.levels import Level
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.parse.values import Values
 

@@ -18,8 +18,8 @@ from tracekit.base.arrays import Int64, combine_codes, concat, factorize, isin, 
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_stream
 from tracekit.english import trouble
+from tracekit.english.trouble import Gravity
 from tracekit.inputs.lines.gravity import rate_lines
-from tracekit.inputs.lines.levels import Gravity
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.parse.runners.headers import FAILS

@@ -26,8 +26,9 @@ from tracekit.analysis.summary.testers import (
 )
 from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by
 from tracekit.english import trouble
+from tracekit.english.trouble import Gravity
 from tracekit.inputs.lines.gravity import find_complaints
-from tracekit.inputs.lines.levels import Gravity, Level
+from tracekit.inputs.lines.levels import Level
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.lines.times import in_order

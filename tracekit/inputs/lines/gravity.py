@@ -8,7 +8,8 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.english import trouble
-from tracekit.inputs.lines.levels import Gravity, Level
+from tracekit.english.trouble import Gravity
+from tracekit.inputs.lines.levels import Level
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.parse.runners.headers import OF_TESTER
 from tracekit.trace.columns import matching

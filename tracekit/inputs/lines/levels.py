@@ -26,25 +26,6 @@ class Level(IntEnum):
     FATAL = 5
 
 
-class Gravity(IntEnum):
-    """How bad a line sounds, by its level and its words."""
-
-    ROUTINE = 0
-    NEGATIVE = 1
-    """It has words such as "still" or "not"."""
-    REFUSAL = 2
-    """It has words such as "rejects", or is a failure at the level DEBUG."""
-    COMPLAINT = 3
-    """It has words of failure, but its level is INFO."""
-    WARNING = 4
-    FAILURE = 5
-    """It has words of failure, and no level."""
-    ERROR = 6
-    FATAL = 7
-    PANIC = 8
-    TESTER = 9
-
-
 SPELLINGS = {
     Level.DEBUG: "d . - 10 20 debug debu dbg dbug trace trac trc fine finer finest verbose",
     Level.INFO: "i n * 30 info inf information notice note noti",

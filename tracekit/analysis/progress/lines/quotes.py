@@ -17,8 +17,7 @@ from tracekit.analysis.summary.tally import Tally
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.locations import parse_place
-from tracekit.english.trouble import GO_REMARK, TESTER_SHAPE
-from tracekit.inputs.lines.levels import Gravity
+from tracekit.english.trouble import GO_REMARK, TESTER_SHAPE, Gravity
 
 MIN_REPEATS = 3
 NEARBY = 40

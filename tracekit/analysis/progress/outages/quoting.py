@@ -27,8 +27,7 @@ from tracekit.analysis.progress.lines.quotes import (
 from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.tally import Tally
 from tracekit.base.arrays import Int64, isin, order_by
-from tracekit.english.trouble import GIVES_REASON, NO_CONTACT, SOUNDS_BAD
-from tracekit.inputs.lines.levels import Gravity
+from tracekit.english.trouble import GIVES_REASON, NO_CONTACT, SOUNDS_BAD, Gravity
 from tracekit.vocabulary import server
 
 MAX_LOGS = 7
