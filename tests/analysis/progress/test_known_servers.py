@@ -219,6 +219,7 @@ def test_a_failed_test_is_quoted_and_named_in_the_headline(version):
     assert re.search(r"The test says: .*Quorum.*Error: no orders", text)
     assert "harmless" not in text
     assert read_headline() == "This run passed every required check, but its test failed."
+    assert "Error: no orders" in Path("run.html").read_text("utf-8")
 
 
 def test_the_headline_names_an_outage_and_errors():

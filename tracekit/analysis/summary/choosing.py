@@ -81,9 +81,8 @@ def summarize_last_errors(
     others = [one for one in repeated.values() if one not in errors[:LAST_ERRORS]]
     parts = {Part.ERRORS: [one for one in errors if one not in others], Part.REPEATED: others}
     if is_waiting and not others:
-        warnings = shapes.quote_trouble(
-            (shapes.gravity == Gravity.WARNING) & shapes.is_recent, set()
-        )
+        is_last_warning = (shapes.gravity == Gravity.WARNING) & shapes.is_recent
+        warnings = shapes.quote_trouble(is_last_warning, set())
         parts[Part.WARNINGS] = [one for one in warnings if one.complains]
     return replace(_assemble(texts, logs, parts), is_brief=True)
 

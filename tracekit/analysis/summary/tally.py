@@ -49,6 +49,6 @@ class Tally:
 
     def find_grown(self, length_before: float, length_after: float) -> Bool:
         """Returns which groups have become frequent. The lengths may count lines or time."""
-        return self.after * float(length_before) >= self.before * (
-            MORE_FREQUENT * float(length_after)
-        )
+        # Rates are compared by cross-multiplying, since a length may be 0.
+        usual = self.before * float(length_after)
+        return self.after * float(length_before) >= MORE_FREQUENT * usual

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import TypeVar
 
+from tracekit.analysis.progress.lines.logs import is_of_real_servers
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.stall import Outage, Stall, State
 from tracekit.base.arrays import Bool
@@ -59,13 +60,14 @@ def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -
 def withhold_quotes(story: Story, trace: Trace, choice: str) -> Story:
     """Removes the text of the quotes that the page may not have. Places and counts stay.
 
-    By default, a line that gave no event is left out of a mere remark. It is also left out if the
-    user may have ignored it: a trace records only how many lines were ignored, not which.
+    By default, a line that gave no event is left out of a mere remark, unless it is a known
+    server's. It is also left out if the user may have ignored it: a trace records only how many
+    lines were ignored, not which.
     """
     if choice == "all":
         return story
     is_remark = isinstance(story, Stall) and story.state is State.NOTED
-    shows_unused = not is_remark and not _user_ignores_lines(trace)
+    shows_unused = (not is_remark or is_of_real_servers(trace)) and not _user_ignores_lines(trace)
     quotes = []
     for quote in story.quotes:
         is_shown = choice == "used" and (shows_unused or trace.find(quote.source) is not None)
@@ -83,12 +85,12 @@ def may_quote_line(source: str, trace: Trace, choice: str) -> bool:
 def may_quote_logs(result: RunResult, trace: Trace, choice: str) -> bool:
     """Whether the summary of the logs has its text.
 
-    By default, that goes only for a run without a verdict, and for a known server's last errors.
+    By default, that goes only for a run without a verdict, and for known servers.
     """
     if choice != "used":
         return choice == "all"
-    is_brief = result.log_summary is not None and result.log_summary.is_brief
-    return (is_brief or result.verdict is Verdict.UNKNOWN) and not _user_ignores_lines(trace)
+    needs_lines = result.verdict is Verdict.UNKNOWN or is_of_real_servers(trace)
+    return needs_lines and not _user_ignores_lines(trace)
 
 
 def choose_id_lines(execution: Execution, choice: str) -> Callable[[str], bool]:
