@@ -237,8 +237,8 @@ class _Ending:
 
     def goes_on(self, own: Int64) -> bool:
         """Whether not many more entries follow the last round than lie between two rounds."""
-        if self._is_stopped and not self.lasts(own):
-            return False  # Its peers were stopped first.
+        if not self.lasts(own) and (self._is_stopped or self.has_paused(own)):
+            return False  # The burst is over, or its server's peers were stopped first.
         rounds = np.searchsorted(self.heads, own)
         pauses = np.diff(rounds)
         slack = MIN_LINES + max(2 * np.median(pauses), pauses.max())
