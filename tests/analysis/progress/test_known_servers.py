@@ -89,6 +89,11 @@ def test_errors_and_a_loop_take_six_lines_and_a_quiet_log_takes_none():
     assert "13 × 09:00:05 to 09:01:25 store: the volume is at its limit" in shown
 
 
+def test_a_burst_and_one_late_line_are_no_loop():
+    failure = "[INFO]  store: a rollback failed"
+    assert not tracekit.analyze(write([*ELECTED, *[(3, failure)] * 50, (240, failure)])).log_summary
+
+
 ENDINGS = {
     "a warning to the end": (repeat(WARNING, 30, 90, 5), "unknown"),
     "exceptions to the end": (repeat(EXCEPTION, 30, 90, 5), "unknown"),

@@ -237,12 +237,16 @@ class _Ending:
 
     def goes_on(self, own: Int64) -> bool:
         """Whether not many more entries follow the last round than lie between two rounds."""
-        if not self.lasts(own) and (self._is_stopped or self.has_paused(own)):
-            return False  # The burst is over, or its server's peers were stopped first.
+        if not self.lasts(own) and (self._is_stopped or self._measure(own) >= LASTING_NS):
+            return False  # These are one or two bursts, or the server's peers were stopped first.
         rounds = np.searchsorted(self.heads, own)
         pauses = np.diff(rounds)
         slack = MIN_LINES + max(2 * np.median(pauses), pauses.max())
         return bool(len(self.heads) - rounds[-1] <= slack)
+
+    def _measure(self, own: Int64) -> int:
+        """Returns the time from the first round to the end, or 0 without times."""
+        return 0 if self._times is None else int(self._times[self.heads[-1]] - self._times[own[0]])
 
     def has_paused(self, own: Int64) -> bool:
         """Whether much more time follows the last round than lies between two rounds."""
@@ -257,7 +261,7 @@ class _Ending:
         if self._times is None:
             return len(own) >= LASTING_COUNT
         elapsed = self._times[own] - self._times[own[0]]
-        length = int(self._times[self.heads[-1]] - self._times[own[0]])
+        length = self._measure(own)
         if length < (server.SHUTDOWN_NS if self._is_stopped else LASTING_NS):
             # A flood can fill all the lines that are read within a few seconds.
             return self._is_flooded and len(own) >= LASTING_COUNT
