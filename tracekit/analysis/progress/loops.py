@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 ADDRESS = r"[\w.-]*[A-Za-z.][\w.-]*:\d{4,5}\b"
 PEER_ID = r"\b(?:remote[\w-]*|peer|to)\W{1,3}([0-9a-f]{12,16})\b"
+ERROR_WORDS = rf"{SOUNDS_BAD}|{trouble.MAY_BE_ERROR}|Exception|Error\b"
 MIN_LINES = 6
 LASTING_NS = 10 * 10**9
 LASTING_COUNT = 100
@@ -71,8 +72,10 @@ def find_final_loops(logs: Logs) -> set[str]:
             if own and _ends_last(log, logs):  # A crash may have cut the loop short.
                 loops += [one for one in own if one.is_error and one.is_new]
         else:
-            own = list(_find_loops(log, log.order.last(np.flatnonzero(is_step))))
-            loops += [one for one in own if one.lasts and one.is_error and one.is_new]
+            since = log.order.last(np.flatnonzero(is_step))
+            if _may_have_loop(log, since, ERROR_WORDS):  # Mere warnings are not shown.
+                own = list(_find_loops(log, since))
+                loops += [one for one in own if one.lasts and one.is_error and one.is_new]
     return {loop.shape for loop in loops}
 
 
@@ -156,7 +159,7 @@ def _find_ids(loop: Loop) -> set[str]:
 
 def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Iterator[Loop]:
     """Yields the loops that follow an event of the run, apart from those of `excused` processes."""
-    if log.text is None or not _may_have_loop(log, since):
+    if log.text is None or not _may_have_loop(log, since, f"{SOUNDS_BAD}|{trouble.MAY_WARN}"):
         return
     is_real = is_of_real_servers(log.trace)
     faults = log.execution.derive(Faults)
@@ -197,14 +200,14 @@ def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Itera
             )
 
 
-def _may_have_loop(log: RunLog, since: int) -> bool:
-    """Looks at the last lines that sound bad, which is much cheaper than reading all."""
+def _may_have_loop(log: RunLog, since: int, pattern: str) -> bool:
+    """Looks at the last lines that match a pattern, which is much cheaper than reading all."""
     numbers, texts = log.searched.ending
     line = log.locate(np.array([since]))[0] if since >= 0 else 0
     later = texts[int(np.searchsorted(numbers, line, "right")) :]
     if len(later) < MIN_LINES:
         return False
-    bad = later.filter(matching(later, f"{SOUNDS_BAD}|{trouble.MAY_WARN}"))
+    bad = later.filter(matching(later, pattern))
     if len(bad) < MIN_LINES:
         return False
     from tracekit.inputs.lines.shapes import find_shapes
