@@ -93,8 +93,12 @@ MAX_LINE = 2000
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether one of the first lines was logged by a class of the server."""
-    has_phrase = any(phrase.encode() in head for phrase in PHRASES)
-    return has_phrase and re.search(SIGNATURE, head[: 1 << 16]) is not None
+    return _has_server_line(head[: 1 << 16])
+
+
+def _has_server_line(data: bytes) -> bool:
+    has_phrase = any(phrase.encode() in data for phrase in PHRASES)
+    return has_phrase and re.search(SIGNATURE, data) is not None
 
 
 def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
@@ -110,7 +114,7 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
     builder = TraceBuilder()
     rejects = Ledger(path.name, NAME, data)
     rows = sorted(_rows(data, rejects), key=lambda row: row["line"])
-    if not rows and not can_read(path, data):
+    if not rows and not _has_server_line(data):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
 
     rows, guesses = _with_servers(rows, rejects, path, reading)
