@@ -227,6 +227,30 @@ def test_a_failed_test_is_quoted_and_named_in_the_headline(version):
     assert "Error: no orders" in Path("run.html").read_text("utf-8")
 
 
+@pytest.mark.parametrize(
+    "verdict, is_in_doubt",
+    [("OK (1 test)", False), ("OK (12 tests)", False), ("OK (0 tests)", True)],
+)
+def test_junits_pass_drops_the_remark_on_a_loop_but_does_not_pass_progress(verdict, is_in_doubt):
+    with Path(write([*ELECTED, *repeat(WARNING, 30, 90, 5)])).open("a") as log:
+        log.write(f"\nTime: 90.5\n\n{verdict}\n\n")
+    assert ("progress in doubt" in str(tracekit.analyze("s1.log"))) == is_in_doubt
+    assert tracekit.analyze("s1.log", checks="progress")["progress"].verdict == "unknown"
+
+
+@pytest.mark.parametrize("lines_before", [1, 3000])
+def test_a_log_with_an_embedded_zookeeper_shows_its_errors_wherever_that_starts(lines_before):
+    lines = ["INFO  [main:Regions@12] - opened a region"] * lines_before
+    lines.append("INFO  [main:ZooKeeperServer@173] - Created server with tickTime 2000")
+    lines.append("ERROR [main:Regions@40] - the row is malformed")
+    entries = "".join(f"2031-03-04 09:00:00,000 - {line}\n" for line in lines)
+    Path("run.log").write_text(f"{entries}\nOK (1 test)\n")
+    code, text = command("analyze", "run.log")
+    assert code == 3
+    assert "the row is malformed" in text
+    assert "TK201" not in text
+
+
 def test_the_headline_names_an_outage_and_errors():
     command(
         "analyze", str(CASES / "nomad-one-servers-log-hides-the-outage"), "--report", "run.html"

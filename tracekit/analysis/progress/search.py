@@ -36,6 +36,7 @@ from tracekit.analysis.progress.symptoms import (
     find_churn,
     find_death,
     find_missed_target,
+    has_junit_pass,
     has_passed_test,
     quote_failed_test,
     quote_silent_servers,
@@ -138,7 +139,7 @@ def search(
     if stall is None or stall.state is State.NOTED:
         errors = None if health.has_quotes else remark_on(summary, whole)
         stall = find_churn(logs) or _add_errors(stall, errors, waits, logs)
-    if not is_asked and obstacle and not health.is_down:
+    if not is_asked and obstacle and not health.is_down and not has_junit_pass(whole):
         stall = obstacle.add_to(stall)
     if failed_test:
         stall = _add_test_failure(stall, failed_test, logs)

@@ -195,9 +195,20 @@ def has_passed_test(logs: Logs) -> bool:
     """Whether a tester is content with the end of the run."""
     from tracekit.inputs.parse.runners.headers import PASSES
 
+    return _has_final_line(logs, PASSES)
+
+
+def has_junit_pass(logs: Logs) -> bool:
+    """Whether the run ends with JUnit's OK, which decides no verdict."""
+    from tracekit.inputs.parse.runners.headers import JUNIT_PASSES
+
+    return _has_final_line(logs, JUNIT_PASSES)
+
+
+def _has_final_line(logs: Logs, pattern: str) -> bool:
     return any(
         log.text
         and len(log.rows)
-        and log.searched.find_last(PASSES, log.numbers[-1] - LINES_AFTER_PASS)
+        and log.searched.find_last(pattern, log.numbers[-1] - LINES_AFTER_PASS)
         for log in map(logs.named, logs.texts)
     )

@@ -95,6 +95,8 @@ FAILURE_REPORT = at_start("=+ (?:FAILURES|ERRORS) =+$", SORTS["unittest fails"])
 
 JUNIT_FAILS = r"\d+\) \w+(?:\[.*\])?\((?:\w+\.)*[A-Z][\w$]*\)$|  JUnit (?:Jupiter|Vintage):\w+:"
 """Matches the heading of a failure in the console of JUnit 4 or 5. Its exception follows."""
+JUNIT_PASSES = at_start(rf"OK \([1-9]\d* tests?\){END}")
+"""This is not among `PASSES`, since a test that reproduces a bug may end so too."""
 
 # These tell where a log is worth reading, and take in testers that have no more than a verdict.
 # Behind a time, a bare PASS or FAIL may be the program's own word.
