@@ -270,6 +270,17 @@ def test_the_page_has_the_last_errors_unless_it_may_have_no_lines(lines, is_show
     assert "a secret" not in page
 
 
+@pytest.mark.parametrize("ending", [[], repeat(WARNING, 30, 90, 5)], ids=["quiet", "in doubt"])
+@pytest.mark.parametrize(("lines", "is_shown"), [("used", True), ("none", False)])
+def test_the_page_quotes_a_skipped_log_unless_it_may_have_no_lines(ending, lines, is_shown):
+    Path("logs").mkdir()
+    write(ELECTED + ending, "logs/s1.log")
+    write([(1, "INFO billing: started"), (9, "ERROR billing: bad token hunter2")], "logs/app.log")
+    code, _ = command("analyze", "logs", "--report", "run.html", "--report-lines", lines)
+    assert code == 0
+    assert ("hunter2" in Path("run.html").read_text("utf-8")) == is_shown
+
+
 @pytest.mark.parametrize(
     ("line", "message"),
     [
