@@ -11,7 +11,7 @@ from tracekit.inputs.parse.regex import runs
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts import leftovers, naming
 from tracekit.inputs.read.drafts import line_shapes
-from tracekit.inputs.read.drafts.prose.sentences import sentences_of
+from tracekit.inputs.read.drafts.prose.mining import Messages
 
 PARTS = [
     *" \t-:.,/=[]{}\"'_+é",
@@ -33,8 +33,8 @@ def test_the_kernel_changes_no_shape(seed: int, monkeypatch: pytest.MonkeyPatch)
     texts = pa.array(["left out", *random_lines(seed), None, too_long])[1:]
 
     def find_shapes() -> tuple[list[str], list[str]]:
-        sentences = sentences_of(Values.of_texts(texts), ())
-        return leftovers.mask(texts).texts().to_pylist(), [one.text for one in sentences]
+        messages = Messages(Values.of_texts(texts), ())
+        return leftovers.mask(texts).texts().to_pylist(), messages.texts
 
     expected = find_shapes()
     monkeypatch.setattr(runs, "KERNEL_FROM", 0)

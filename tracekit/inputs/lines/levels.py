@@ -81,6 +81,8 @@ def without_header(message: str) -> str:
 
 
 def _extract(lines: pa.Array, expression: str) -> Int64:
+    if not len(lines):  # Arrow would still compile the expression.
+        return np.zeros(0, np.int64)
     groups = extract_groups(lines.cast(pa.string()), expression).flatten()
     words = Values.of_texts(pc.binary_join_element_wise(*groups, ""))
     by_code = [_BY_SPELLING.get(word.lower(), Level.NONE) for word in words.labels]

@@ -45,7 +45,9 @@ def find_shapes(lines: pa.Array) -> Values:
 def _spell_shapes(lines: pa.Array) -> Values:
     masked = mask(lines)
     words = pc.replace_substring_regex(masked.distinct, _WORDS_OF_DATES, " ")
-    words = pc.replace_substring_regex(words, r"\PL+", " ")
+    # Compiling the class of all letters takes longer than reading a small log.
+    is_ascii = pc.all(pc.string_is_ascii(words)).as_py()
+    words = pc.replace_substring_regex(words, "[^A-Za-z]+" if is_ascii else r"\PL+", " ")
     words = pc.utf8_trim_whitespace(pc.replace_substring_regex(words, _HEX_ID, " "))
     return Values.of_texts(pc.utf8_slice_codeunits(words, 0, SHAPE_LENGTH)).take(masked.codes)
 

@@ -13,7 +13,6 @@ from pathlib import Path
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.drafts.infer import DRAFTED, Draft, by_kind
 from tracekit.inputs.read.drafts.subjects.meanings import CALLS, MESSAGES
-from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.recognize.server_logs import HISTORY_START, ServerLogs, start_of
 from tracekit.trace.trace import Trace
 
@@ -107,7 +106,7 @@ class Kinds:
         for log, draft in self._by_format(logs, ()).items():
             if draft.checkable and draft.is_history:
                 with suppress(TracekitError):
-                    histories[read_with(log, draft.mapping, start_of(log, HISTORY_START))] = log
+                    histories[draft.read(log, start_of(log, HISTORY_START))] = log
         return histories
 
     def _by_format(self, logs: Sequence[Path], ignored: Sequence[str]) -> dict[Path, Draft]:

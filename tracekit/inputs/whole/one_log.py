@@ -15,7 +15,7 @@ from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.recognize.binaries import refuse_container, refuse_known_binary
 from tracekit.inputs.recognize.catalog import format_named, is_built_in
-from tracekit.inputs.recognize.choice import Choice
+from tracekit.inputs.recognize.choice import ByDraft, Choice
 from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
 from tracekit.trace.trace import SkipKind, Trace
 
@@ -36,6 +36,9 @@ def read_log(log: Path, choice: Choice | None) -> list[Trace]:
     head = head_of(log)
     refuse_container(log, head)
     chosen = choose_reader(log, head, choice)
+    draft = chosen.draft_for(log) if isinstance(chosen, ByDraft) else None
+    if draft and not draft.mapping.tests:
+        return _with_tests([draft.read(log)], log)
     if mapping := mapping_for(log, chosen):
         return read_mapped(log, mapping)
     return read_known(log, format_named(chosen.name))

@@ -72,16 +72,20 @@ _HAS_FIELD = {"y": "%Y", "m": "%b", "d": "%d"}
 
 def unit_of_times(sample: list[str]) -> str | None:
     """Returns the unit in which most of the strings are times, if there is one."""
-    units = [
-        unit
-        for look, unit in TIMES
-        if sum(bool(re.fullmatch(look, t)) for t in sample) > 0.8 * len(sample)
-    ]
+    units = [unit for look, unit in TIMES if _look_alike(sample, look)]
     if not units and sample:
         units = [unit for unit in _derive_formats(sample[0]) if _fits_most(sample, unit)]
     if len(units) > 1:
         return min(units, key=partial(_misfit, sample))
     return units[0] if units else None
+
+
+def _look_alike(sample: list[str], look: str) -> bool:
+    """Whether over four fifths of the strings match. One of the first fifth then does."""
+    matches = re.compile(look).fullmatch
+    if not any(map(matches, sample[: len(sample) // 5 + 1])):
+        return False
+    return sum(1 for text in sample if matches(text)) > 0.8 * len(sample)
 
 
 def _derive_formats(text: str) -> Iterator[str]:

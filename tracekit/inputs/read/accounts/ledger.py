@@ -33,6 +33,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -567,20 +568,22 @@ class Ledger(Rejects):
         listed = {
             id(group) for group in sorted(groups, key=lambda group: not group.fields)[:MAX_SHAPES]
         }
-        shapes: dict[object, Shape] = {}
+        members: dict[object, list[_Group]] = {}
         for group in groups:
             name = id(group) if id(group) in listed else group.fields
-            number = int(np.count_nonzero(self._are_new(group.lines)))
-            if name in shapes:
-                shapes[name] = replace(shapes[name], count=shapes[name].count + number)
-                continue
+            members.setdefault(name, []).append(group)
+
+        shapes = []
+        for alike in members.values():
+            group = alike[0]
+            lines = np.concatenate([one.lines for one in alike])
+            number = int(np.count_nonzero(self._are_new(lines)))
             place = f"{self.source}:{self.line_of(group.lines[:1] + self.offset)[0]}"
             is_offered = clues.dismissed is not None and self._may_be_dismissed(group, trace)
             dismiss = dismissal(group.shape) if is_offered else ""
-            shapes[name] = Shape(
-                shorten(" ".join(group.example.split())), place, number, group.fields, dismiss
-            )
-        return tuple(sorted(shapes.values(), key=lambda shape: shape.count))
+            example = shorten(" ".join(group.example.split()))
+            shapes.append(Shape(example, place, number, group.fields, dismiss))
+        return tuple(sorted(shapes, key=lambda shape: shape.count))
 
     def _may_be_dismissed(self, group: _Group, trace: Trace | None) -> bool:
         """Whether the output may suggest that the user dismiss these lines.
@@ -666,17 +669,30 @@ def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_G
     hiding = judge.hide_events(texts) if judge else np.zeros(len(lines), np.bool_)
     groups = 2 * shapes.codes.astype(np.int64) + hiding
     order = np.argsort(groups, kind="stable")
-    for rows in sorted(np.split(order, np.flatnonzero(np.diff(groups[order])) + 1), key=len):
-        shape = shapes.labels[shapes.codes[rows[0]]]
-        example = texts[int(rows[0])].as_py().rstrip("\r\n")
+    starts = np.flatnonzero(np.diff(groups[order], prepend=-1))
+    members = pairwise([*starts.tolist(), len(order)])
+    sorted_lines = lines[order]
+    firsts = order[starts]
+    own_shapes = shapes.take(firsts).texts()
+    nameless = judge.without_names(own_shapes).texts() if judge else own_shapes
+    described = zip(
+        (sorted_lines[start:end] for start, end in members),
+        texts.take(firsts).to_pylist(),
+        own_shapes.to_pylist(),
+        nameless.to_pylist(),
+        hiding[firsts].tolist(),
+        strict=True,
+    )
+    for own, text, shape, nameless_shape, hides in sorted(described, key=lambda one: len(one[0])):
+        example = text.rstrip("\r\n")
         fields: tuple[str, ...]
-        if hiding[rows[0]]:
+        if hides:
             fields = (ANY_FIELD,)
         elif judge:
-            fields = judge.fields(example, shape)
+            fields = judge.fields(example, shape, nameless_shape)
         else:
             fields = ()
-        yield _Group(shape, fields, lines[rows], example)
+        yield _Group(shape, fields, own, example)
 
 
 def count_records(rejects: Rejects, reader: str, used: int) -> Account:

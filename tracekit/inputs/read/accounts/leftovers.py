@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from difflib import get_close_matches
 from functools import cache, lru_cache
 
 import numpy as np
@@ -23,9 +22,11 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import common_prefix, split_words
 from tracekit.english.lists import WORDS, word_list
 from tracekit.inputs.open.encodings import GARBAGE
+from tracekit.inputs.parse.names import without_names
 from tracekit.inputs.parse.regex.runs import group_alike, with_zeros
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import Damage
+from tracekit.inputs.read.accounts.likeness import MIN_LINE, ModelLines, ModelMessages
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.provenance.guesses import ANY_FIELD
@@ -48,9 +49,6 @@ MODEL_START = 200
 MAX_MODELS = 300
 MAX_KEYS = 4000
 MAX_CLOSE_LOOKS = 100
-# A line resembles a used one if it has this share of its words, or of its letters in order.
-SHARED_WORDS = 0.6
-SHARED_LETTERS = 0.8
 
 _QUALIFIED = r"[\w$<>#-]*(?:(?:[./\\]|::)[A-Za-z_$<][\w$<>#-]*)+"
 """Matches a name with dots or slashes, as loggers have."""
@@ -73,9 +71,6 @@ _STACK_TRACE = re.compile(
 _SOURCE_CODE = re.compile(
     r"(?:\t|  )\s*(?:(?:with|raise|return|await|if|for|assert|yield) |[\w., ]+(?:\(| = ))"
 )
-_SMALL_WORDS = frozenset(
-    word for word in word_list("fillers") if len(word) <= 4 and word not in ("ok", "got", "sent")
-)
 _JSON_KEY = re.compile(r'"[^"]*"\s*:')
 
 
@@ -90,6 +85,12 @@ def mask(texts: pa.Array) -> Values:
         pc.utf8_trim_whitespace(pc.replace_substring_regex(masked, r"\s+", " "))
     )
     return shapes.take(alike.codes)
+
+
+def mask_with_names(texts: pa.Array) -> Values:
+    """Like `mask`, but masks names too. Use it where only the meaning of the words matters."""
+    shapes = mask(texts)
+    return without_names(shapes.distinct).take(shapes.codes)
 
 
 def dismissal(shape: str) -> str:
@@ -131,12 +132,6 @@ def _fits(shape: str, parts: list[str]) -> bool:
     return shape.startswith(parts[0]) and shape[position:].endswith(parts[-1])
 
 
-@lru_cache(maxsize=1024)
-def _has_close_match(message: str, models: tuple[str, ...]) -> bool:
-    """Whether a message has most letters of a model. Each reading of a log asks this again."""
-    return bool(get_close_matches(message, models, 1, SHARED_LETTERS))
-
-
 class Judge:
     """Decides what lines could have recorded.
 
@@ -162,18 +157,28 @@ class Judge:
         shapes = mask(models)
         first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
         self.models = [_plain(text) for text in models.take(first).to_pylist()]
+        self.model_lines = ModelLines(self.models)
         self.lines = "".join(f"\n{model}" for model in self.models)
         whole = [shapes.labels[code] for code in shapes.codes[first]]
         shared = common_prefix(whole)
         self.logger = "".join(re.findall(r"^.*(?:: | - |\| |\] )", shared))
         self.messages = list(dict.fromkeys(map(self._message, whole)))
-        self.vocabularies = {words for message in self.messages if (words := _vocabulary(message))}
+        self.model_messages = ModelMessages(self.messages)
         self.keys = {key for key in mask(keys).labels if re.search(r"[^\W\d]", key)}
         self.models_mention = all(map(_mentions, self.messages))
         self.close_looks = 0
+        self._fields_by_words: dict[str, tuple[str, ...]] = {}
 
-    def fields(self, line: str, shape: str) -> tuple[str, ...]:
-        """Returns what a line could have recorded, which is nothing if it is harmless."""
+    def without_names(self, shapes: pa.Array) -> Values:
+        """Masks the names in shapes, except for the run's keys and the models' logger."""
+        own_words = re.findall(r"\w+", " ".join([self.logger, *self.keys]).lower())
+        return without_names(shapes, own_words)
+
+    def fields(self, line: str, shape: str, nameless: str) -> tuple[str, ...]:
+        """Returns what a line could have recorded, which is nothing if it is harmless.
+
+        nameless: its shape `without_names`.
+        """
         clues = self.clues
         line = line[:MAX_LINE]
         if clues.harmless and re.search(clues.harmless, line):
@@ -186,9 +191,16 @@ class Judge:
             return (ANY_FIELD,)
         if _STACK_TRACE.match(line) and self._message(shape) not in self.messages:
             return ()
-        if self._resembles(self._message(shape)):
+        # "Waiting for lock db" is no grant. A call that "failed", however, may have taken effect.
+        may_be_talk = not self.has_calls and not self.models_mention
+        is_talk = may_be_talk and _mentions(self._message(nameless))
+        if not is_talk and self._resembles(self._message(shape)):
             return (ANY_FIELD,)
-        return self._by_words(shape) if clues.by_words and not _SOURCE_CODE.match(line) else ()
+        if not clues.by_words or _SOURCE_CODE.match(line):
+            return ()
+        if nameless not in self._fields_by_words:
+            self._fields_by_words[nameless] = self._by_words(nameless)
+        return self._fields_by_words[nameless]
 
     def hide_events(self, texts: pa.Array) -> Bool:
         """Returns which lines show the remains of an event that `fields` would overlook.
@@ -218,7 +230,9 @@ class Judge:
         clues = self.clues
         signs = [clues.suspect] if clues.suspect else []
         if clues.by_likeness:
-            starts = sorted({model[:MODEL_START] for model in self.models if len(model) > 5})
+            starts = sorted(
+                {model[:MODEL_START] for model in self.models if len(model) >= MIN_LINE}
+            )
             signs += [GARBAGE, *("".join(map(_as_pattern, start)) for start in starts)]
         is_hiding = matching(long, "|".join(f"(?:{sign})" for sign in signs)) if signs else False
         hiding[hiding] = (
@@ -234,28 +248,20 @@ class Judge:
     def _is_part(self, line: str, shape: str) -> bool:
         """Whether a line is the start or another part of a used line, or has a whole one inside."""
         plain = _plain(line)
-        if f"\n{plain}" in self.lines and re.search(r"\w", plain):
-            return True
-        is_substantial = len(re.findall(r"#|[^\W\d]+", shape)) > 1 or (
-            len(plain) > 5 and "#" in shape
-        )
-        if plain in self.lines and is_substantial:
-            return True
-        return any(len(model) > 5 and model in plain for model in self.models)
+        if plain in self.lines:
+            is_start = f"\n{plain}" in self.lines and re.search(r"\w", plain)
+            has_two_parts = len(re.findall(r"#|[^\W\d]+", shape)) > 1
+            if is_start or has_two_parts or (len(plain) >= MIN_LINE and "#" in shape):
+                return True
+        return self.model_lines.are_inside(plain)
 
     def _resembles(self, message: str) -> bool:
-        words = _vocabulary(message)
-        # "Waiting for lock db" is no grant. A call that "failed", however, may have taken effect.
-        if not self.has_calls and _mentions(message) and not self.models_mention:
-            return False
-        for model in self.vocabularies:
-            shared = len(words & model)
-            if shared >= SHARED_WORDS * len(model) and 3 * shared >= len(words):
-                return True
+        if self.model_messages.share_words(message):
+            return True
         self.close_looks += 1
         if self.close_looks > MAX_CLOSE_LOOKS or not message:
             return False
-        return _has_close_match(message[:200], tuple(model[:200] for model in self.messages))
+        return self.model_messages.share_letters(message)
 
     def _by_words(self, shape: str) -> tuple[str, ...]:
         text = re.sub(
@@ -277,6 +283,7 @@ class Judge:
         )
 
 
+@lru_cache(maxsize=4096)
 def _sentence(text: str) -> str:
     """Returns a shape's words in lower case, with a space on both sides of each.
 
@@ -312,10 +319,6 @@ def _plain(line: str) -> str:
 def _as_pattern(character: str) -> str:
     """Returns an RE2 expression for the text that `_plain` turns into a character."""
     return {"0": r"\d+", " ": r"\s+"}.get(character) or rf"\x{{{ord(character):x}}}"
-
-
-def _vocabulary(message: str) -> frozenset[str]:
-    return frozenset(split_words(message)) - _SMALL_WORDS
 
 
 @immutable_value

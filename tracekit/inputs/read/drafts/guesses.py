@@ -138,13 +138,9 @@ def words(name: str) -> list[str]:
     return split_words(last)
 
 
-_ADVERB = r"(?:after|back|on|to|up|down)wards|(?:al|any)ways|sometimes|perhaps|besides|whereas"
-"""These end like plurals, but the number before them is still a value."""
-
-
 def is_plural(word: str) -> bool:
     """Whether a word looks like a plural noun, and not like the verb in ``write x 3 succeeds``."""
-    if not re.fullmatch(r"[a-z]{2,}[^siu]s", word) or re.fullmatch(_ADVERB, word):
+    if not re.fullmatch(r"[a-z]{2,}[^siu]s", word) or any_of("@adverbs").fullmatch(word):
         return False
     forms = (word, f"{word[:-1]}d", f"{word[:-1]}ed")
     return not any(map(any_of("@outcomes @returns @commits").fullmatch, forms))

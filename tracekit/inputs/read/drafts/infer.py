@@ -8,7 +8,7 @@ from __future__ import annotations
 import csv
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import KW_ONLY, replace
+from dataclasses import KW_ONLY, field, replace
 from functools import lru_cache, partial
 from itertools import compress
 from pathlib import Path
@@ -23,11 +23,12 @@ from tracekit.base.arrays import difference
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.text import first_line, is_binary, read_start
+from tracekit.inputs.open.files import size_of
+from tracekit.inputs.open.text import first_line, is_binary, read_start, read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.documents import arrays_in
 from tracekit.inputs.parse.json.records import parse_object
-from tracekit.inputs.parse.lines import offsets_of
+from tracekit.inputs.parse.lines import all_lines, offsets_of
 from tracekit.inputs.parse.runners.headers import announces_test, strip_headers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import Damage
@@ -82,6 +83,7 @@ class Draft:
     topic: the log's main subject, such as ``locks``.
     meant: for each log, how many of its rows are about that subject.
     unused, other_arrays: the columns of a table, and the arrays beside it, that it does not read.
+    trials: for each small log, the text on which the draft was tried, and the trace that it gave.
     """
 
     _: KW_ONLY
@@ -94,6 +96,15 @@ class Draft:
     meant: tuple[int, ...] = ()
     unused: tuple[str, ...] = ()
     other_arrays: tuple[str, ...] = ()
+    trials: Mapping[Path, tuple[bytes, Trace]] = field(default_factory=dict, compare=False)
+
+    def read(self, log: Path, data: bytes | None = None) -> Trace:
+        """Reads a log, or the given text of it. A trial on the same text is not repeated."""
+        if log in self.trials:
+            tried, trace = self.trials[log]
+            if tried == (read_text(log) if data is None else data):
+                return trace
+        return read_with(log, self.mapping, data)
 
     @property
     def mapping(self) -> MappingFile:
@@ -127,7 +138,7 @@ class Draft:
         """Returns the draft with `ignore` set to some patterns."""
         text = re.sub(r"(?m)^ignore = .*\n", "", self.text)
         text = text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1)
-        return replace(self, text=text)
+        return replace(self, text=text, trials={})
 
 
 def draft(
@@ -182,13 +193,16 @@ def draft(
         if has_tests:
             body = body.replace(DRAFTED, f"{DRAFTED}\n{TESTS}", 1)
         try:
-            annotated = _annotate(logs, _read(logs, body), body, tables.kind)
+            traces = _read(logs, body)
+            annotated = _annotate(logs, list(traces.values()), body, tables.kind)
+            small = [log for log in traces if size_of(log)[0] <= MAX_BYTES]
             return replace(
                 annotated,
                 topic=tables.topic,
                 meant=tables.meant,
                 unused=tables.unused,
                 other_arrays=tuple(writer.arrays.others),
+                trials={log: (logs[log], traces[log]) for log in small},
             )
         except TracekitError as error:
             if error.code == "TK205":  # That is no fault of the draft. Reading reports it.
@@ -225,9 +239,10 @@ def _draft_from_shipped(logs: dict[Path, bytes]) -> Draft | None:
         except TracekitError:
             continue
 
-        if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
+        skips_little = all(trace.set_aside.count * 100 < len(trace) for trace in traces.values())
+        if known.scattered or skips_little:
             body = f"{DRAFTED}\n\n{known.example}"
-            return _annotate(logs, traces, body, f"a log for --from {known.name}")
+            return _annotate(logs, list(traces.values()), body, f"a log for --from {known.name}")
     return None
 
 
@@ -256,12 +271,12 @@ def _parse_draft(text: str) -> MappingFile:
     return parse_mapping(text, UNSAVED)
 
 
-def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
+def _read(logs: Mapping[Path, bytes], mapping: str) -> dict[Path, Trace]:
     parsed = _parse_draft(mapping)
-    traces = []
+    traces = {}
     for left, (path, data) in enumerate(logs.items(), 1 - len(logs)):
         try:
-            traces.append(read_with(path, parsed, data))
+            traces[path] = read_with(path, parsed, data)
         except TracekitError as error:
             # an idle process is not a mistake
             if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):
@@ -442,14 +457,14 @@ def _with_layout(
 
 def _unmatched(data: bytes, table: LogTable, layout: Layout) -> list[str]:
     """Returns the lines that are not rows, unless they may be parts of a table or JSON document."""
-    lines = data.decode("utf-8", "replace").split("\n")
     if layout.kind == "text" and not layout.filters:
-        return [
-            lines[number]
-            for number in difference(np.arange(len(lines)), table.lines - 1)
-            if lines[number]
-        ]
-    return [line for line in lines if re.match(r"\w", line)] if layout.kind == "jsonl" else []
+        every = all_lines(data)
+        others = every.take(difference(np.arange(len(every)), table.lines - 1)).to_pylist()
+        texts = (line.decode("utf-8", "replace").removesuffix("\n") for line in others)
+        return list(filter(None, texts))
+    if layout.kind != "jsonl":
+        return []
+    return [line for line in data.decode("utf-8", "replace").split("\n") if re.match(r"\w", line)]
 
 
 def _deduplicate(values: Values) -> Values:

@@ -10,6 +10,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
+from functools import cache
 
 from tracekit.english.lists import word_list
 from tracekit.inputs.parse.times.spellings import TIMES
@@ -147,10 +148,11 @@ def _tokenize(message: str) -> Tokens:
     # What happened is inside the quotes or brackets if no word is outside, as in JSON.
     outside = _ENCLOSED.sub(" ", message)
     has_word_outside = re.search(r"\b[^\W\d]{2,}\b", outside) and not message.startswith('{"')
+    may_enclose = has_word_outside and outside != message
     tokens: list[str] = []
     end = 0
     while len(tokens) < MAX_TOKENS and (match := _TOKEN.search(message, end)):
-        if has_word_outside:
+        if may_enclose:
             match = _enclosed_value(message, match.start()) or match
         gap = message[end : match.start()]
         if gap.strip(" \t\xa0"):  # A template's blank does not match the blanks of other scripts.
@@ -172,6 +174,8 @@ def _enclosed_value(message: str, start: int) -> re.Match[str] | None:
 def _generalize(token: re.Match[str]) -> str:
     """Returns what stands for a token in a template."""
     text = token[0]
+    if text.isalpha():
+        return text
     if token.lastgroup == "syntax" or not text.isprintable():
         return ANY_TEXT
     if token.lastgroup == "enclosed":
@@ -207,10 +211,11 @@ def _merge_names(shapes: list[LineShape]) -> list[LineShape]:
     Each round takes only the likeliest set of names. In "ann locks" and "bob unlocks" both
     positions vary, but once the names are merged, nothing suggests that the verbs are names too.
     """
+    contexts = cache(lambda tokens: list(_contexts(tokens)))  # Most shapes outlast a round.
     for _ in range(MAX_ROUNDS):
         fillers: dict[Context, dict[str, LineShape]] = defaultdict(dict)
         for shape in shapes:
-            for context, word in _contexts(shape.tokens):
+            for context, word in contexts(shape.tokens):
                 fillers[context][word] = shape
         varying = {
             context: frozenset(words) for context, words in fillers.items() if len(words) > 1
@@ -231,12 +236,15 @@ def _contexts(tokens: Tokens) -> Iterator[tuple[Context, str]]:
 
     A shape keeps its labels, its only word, and words in capitals, which often say what happened.
     """
-    words = [position for position, token in enumerate(tokens) if token[-1].isalpha()]
+    words = {position for position, token in enumerate(tokens) if token[-1].isalpha()}
     for position, token in enumerate(tokens):
+        is_value = token.endswith(VALUE)
+        if not is_value and position not in words:
+            continue
         after = tokens[position + 1 :]
         is_label = after[:1] == ("=",) or after[:2] == ('"', ":")
         is_fixed = is_label or len(words) == 1 or (token.isupper() and len(token.strip()) > 2)
-        if token.endswith(VALUE) or (position in words and not is_fixed):
+        if is_value or not is_fixed:
             gap = " " if token.startswith(" ") else ""
             yield ((*tokens[:position], gap), after), token.lstrip()
 

@@ -543,7 +543,7 @@ class LogColumns:
     def lacks(self, path: str) -> bool:
         """Whether one of the logs, or another log of the same system, may lack a column."""
         present = self.table.column(path).present
-        several = len(np.unique(self.log[present])) < len(np.unique(self.log))
+        several = len(unique(self.log[present])) < len(unique(self.log))
         return path in self.paths and path not in self.slots and (several or present.mean() < RARE)
 
     def source(self, path: str, **options: Any) -> dict[str, Any]:

@@ -20,6 +20,7 @@ from tracekit.inputs.read.drafts.doubts import with_doubts, with_questions
 from tracekit.inputs.read.drafts.guesses import has_word
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Tables, inline
 from tracekit.inputs.read.drafts.subjects import calls
+from tracekit.inputs.read.drafts.subjects.clocks import labels_lamport, may_have_clocks
 from tracekit.inputs.read.drafts.subjects.meanings import (
     CALLS,
     MESSAGES,
@@ -35,7 +36,6 @@ from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.mappings.account import with_content
 from tracekit.inputs.read.mappings.reader import mapped_columns
 from tracekit.inputs.read.mappings.rows.table import add_templates
-from tracekit.trace.columns import matching
 from tracekit.trace.origins.subjects import EXPECTS_STORE
 from tracekit.trace.run import DEFAULTS
 
@@ -121,8 +121,8 @@ class Part:
             return False
         if self.subject.is_messages:
             # Without its label, any number that grows would pass for a Lamport clock.
-            is_labelled = matching(self.log.table.texts, self.log.clock_labels["lamport"]).any()
-            return "vclock" in self.columns or ("lamport" in self.columns and bool(is_labelled))
+            has_lamport = "lamport" in self.columns and labels_lamport(self.log)
+            return has_lamport or "vclock" in self.columns
         return not self.subject.is_calls or {"read", "write"} <= {*self.columns["f"].labels}
 
     def paths(self, target: str | None = None) -> list[str]:
@@ -262,6 +262,8 @@ class Parts:
                 yield part
 
     def _draft(self, subject: Subject, drafter: Subjects, rows: Bool) -> Part | None:
+        if subject.is_messages and not may_have_clocks(drafter.log):
+            return None
         parts = (
             Part(subject, tables, self.layout, view, rows)
             for tables, view in drafter.readings(subject)
@@ -290,7 +292,7 @@ class Parts:
 
     def conditions(self, parts: Sequence[Part]) -> list[Condition] | None:
         """Finds for each part a condition that selects its rows, and none of the others'."""
-        table = self.log.table.take(np.arange(len(self.log.table)))
+        table = self.log.table.copy()
         joint = parse_mapping(_joint_templates(parts, self.layout), UNSAVED)
         for column, templates in joint.layout.templates.items():
             add_templates(table, column, templates)

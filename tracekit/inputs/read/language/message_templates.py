@@ -6,8 +6,9 @@ Their meanings and slots become columns.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import lru_cache, partial
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property, lru_cache, partial
 
 import numpy as np
 import pyarrow as pa
@@ -41,11 +42,13 @@ _PART = re.compile(
     r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.",
     re.DOTALL,
 )
+_VARIABLE = "\0"
 _ASCII_WORD = PHRASE.replace("→", "")
 
 # Arrow compiles an expression anew on each call, which takes longer than matching a small log. A
 # draft may have hundreds of templates and reads its log many times, so their matches are kept.
 FEW_MESSAGES = 8192
+FEW_PER_TEMPLATE = 250
 MANY_TEMPLATES = 8
 MAX_REMEMBERED = 50_000
 Captures = tuple[str | None, ...]
@@ -59,21 +62,50 @@ _remembered: dict[tuple[str, str], Captures | None] = {}
 class Template:
     """The meaning of messages of one shape. An empty meaning says that they do not matter.
 
-    keywords: strings that each of the messages contains, longest first.
+    words: those that each of the messages has between spaces.
+    fragments: the other strings that each of them contains, longest first.
     """
 
     text: str
     meaning: str
     expression: Pattern
-    keywords: tuple[str, ...] = ()
+    words: tuple[str, ...] = ()
+    fragments: tuple[str, ...] = ()
 
-    def match(self, messages: Mapping[int, str]) -> dict[int, Captures]:
-        """Returns, by number, the captures of those among a few messages that match."""
-        for keyword in self.keywords:
-            messages = {number: text for number, text in messages.items() if keyword in text}
-        assert isinstance(self.expression, Expression), "patterns that backtrack go by columns"
-        captures = _capture(self.expression, messages.values())
-        return {k: values for k, text in messages.items() if (values := captures[text]) is not None}
+
+class Matcher:
+    """Matches many templates against a few messages, of which RE2 sees only the likely ones."""
+
+    def __init__(self, messages: Sequence[str]) -> None:
+        self._messages = messages
+
+    @cached_property
+    def _by_word(self) -> dict[str, set[int]]:
+        positions = defaultdict(set)
+        for position, message in enumerate(self._messages):
+            for word in message.split():
+                positions[word].add(position)
+        return positions
+
+    def match(self, template: Template, among: set[int] | None = None) -> dict[int, Captures]:
+        """Returns the captures of the messages that match, by their ascending positions.
+
+        among: the positions to try, if not all.
+        """
+        assert isinstance(template.expression, Expression), "patterns that backtrack go by columns"
+        required = [self._by_word[word] for word in template.words]
+        if among is not None:
+            required.append(among)
+        required.sort(key=len)
+        candidates = sorted(set.intersection(*required)) if required else range(len(self._messages))
+        if not candidates:
+            return {}
+
+        texts = {position: self._messages[position] for position in candidates}
+        for fragment in template.fragments:
+            texts = {position: text for position, text in texts.items() if fragment in text}
+        captures = _capture(template.expression, texts.values())
+        return {k: values for k, text in texts.items() if (values := captures[text]) is not None}
 
 
 def _capture(expression: Expression, texts: Iterable[str]) -> dict[str, Captures | None]:
@@ -124,8 +156,8 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
 
 
 @lru_cache(maxsize=2048)
-def _compile(text: str) -> tuple[Expression, tuple[str, ...]]:
-    """Returns a template's expression and keywords."""
+def _compile(text: str) -> tuple[Expression, tuple[str, ...], tuple[str, ...]]:
+    """Returns a template's expression, words and fragments."""
 
     def translate(part: re.Match[str]) -> str:
         if part["slot"] is not None:
@@ -146,9 +178,23 @@ def _compile(text: str) -> tuple[Expression, tuple[str, ...]]:
         expression = Expression("(?m)" + pattern.replace("(?<", "(?P<"), slots)
     else:
         expression = compile_expression(pattern, (), "")
-    fixed_text = _PART.sub(lambda part: " " if part.lastgroup else part[0], text)
-    keywords = sorted(fixed_text.split(), key=len, reverse=True)
-    return expression, tuple(keywords)
+    return expression, *_fixed_parts(text)
+
+
+def _fixed_parts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Returns the whole words of a template, and the fragments that touch its variable parts."""
+
+    def mark(part: re.Match[str]) -> str:
+        return _VARIABLE if part["slot"] is not None or part["any"] else part[0]
+
+    words = []
+    fragments = []
+    for chunk in _PART.sub(mark, text).split():
+        if _VARIABLE in chunk:
+            fragments += filter(None, chunk.split(_VARIABLE))
+        else:
+            words.append(chunk)
+    return tuple(words), tuple(sorted(fragments, key=len, reverse=True))
 
 
 def _extract(expression: Pattern, texts: pa.Array, work: int) -> list[pa.Array]:
@@ -177,7 +223,8 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
     """
     texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
     are_linear = all(isinstance(template.expression, Expression) for template in templates)
-    are_few = len(texts) <= FEW_MESSAGES and not texts.null_count
+    most = max(FEW_MESSAGES, FEW_PER_TEMPLATE * len(templates))
+    are_few = len(texts) <= most and not texts.null_count
     if are_linear and are_few and len(templates) >= MANY_TEMPLATES:
         parts, unfitted_codes = _match_few(templates, texts)
     else:
@@ -192,12 +239,13 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
 
 def _match_few(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts, Int64]:
     """Does what `_match_column` does, with the matches that are remembered."""
-    unfitted = dict(enumerate(texts.to_pylist()))
+    matcher = Matcher(texts.to_pylist())
+    unfitted = set(range(len(texts)))
     columns: dict[str, dict[int, str | None]] = {MEANING: {}}
     for template in templates:
         slots = [columns.setdefault(name, {}) for name in template.expression.groups]
-        for code, captures in template.match(unfitted).items():
-            del unfitted[code]
+        for code, captures in matcher.match(template, unfitted).items():
+            unfitted.remove(code)
             if template.meaning:
                 columns[MEANING][code] = template.meaning
             for slot, value in zip(slots, captures, strict=True):
@@ -206,7 +254,7 @@ def _match_few(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts, I
         name: [(np.fromiter(cells, np.int64), pa.array(cells.values(), pa.string()))]
         for name, cells in columns.items()
     }
-    return parts, np.fromiter(unfitted, np.int64)
+    return parts, np.fromiter(sorted(unfitted), np.int64)
 
 
 def _match_column(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts, Int64]:

@@ -99,6 +99,12 @@ class LogTable:
             )
         return self.columns[path]
 
+    def copy(self) -> Self:
+        """Returns the same rows, as a table that can get other columns."""
+        table = copy(self)
+        table.columns = dict(self.columns)
+        return table
+
     def take(self, rows: Int64) -> Self:
         """Returns a table of the given rows."""
         table = copy(self)

@@ -1,46 +1,32 @@
-"""Splits log messages into words and values, and mines the templates that cover them.
+"""Splits log messages into words and values.
 
-Messages that differ only in their values share a template, as in Drain (He et al., ICWS 2017). A
-template's meaning follows from its words in any order, so one rule covers ``lock acquired``,
+A message's meaning follows from its words in any order, so one rule covers ``lock acquired``,
 ``Acquired the lock`` and ``LockAcquired``.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import field, replace
 from functools import cached_property, lru_cache
-
-import numpy as np
-import pyarrow.compute as pc
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import split_words
 from tracekit.english.lists import WORDS
-from tracekit.errors import TracekitError
-from tracekit.inputs.parse.regex.runs import group_alike
-from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.guesses import CLOCK, any_of, is_plural, listed, printed_structures
 from tracekit.inputs.read.drafts.layout import PROCESS
 from tracekit.inputs.read.language.message_templates import (
     DURATION,
     QUOTED,
     WORD,
-    Template,
-    compile_template,
 )
 
-MAX_SHAPES = 5000
-MAX_TEMPLATES = 200
 MAX_TOKENS = 120
 _TOKEN = re.compile(
     rf"(?P<value>{DURATION}|\d+(?=\.\.\d)|{CLOCK}|\[[\w.-]*\d(?:, ?[\w.-]*\d)+\]|\[\])|(?P<quoted>(?<!\w)(?:{QUOTED}))"
     rf"|[-=]+>|<-+|[:.]|(?P<word>{WORD})|\S"
 )
-_MASKED_UUID = r"\b(?:0|[a-f]{8})(?:-(?:0|[a-f]{4})){3}-0\b"
-"""Some groups of a UUID have no digit by chance. That does not make a new shape."""
 LABELS = {*listed("@columns")}
 """Words that introduce a value."""
 LINKS = {*"=:#([{<", *listed("@links")}
@@ -390,75 +376,6 @@ def _trim_token(text: str, previous_end: int, match: re.Match[str]) -> tuple[str
         if label.lower() in LABELS and label.lower() not in listed("@key_prefix"):
             return label, kind
     return piece, kind
-
-
-def sentences_of(messages: Values, context: Collection[str]) -> list[Sentence]:
-    """Returns one message of each shape, in log order."""
-    alike = group_alike(messages.distinct, letters="abcdef")
-    masked = pc.replace_substring_regex(alike.distinct, r"[0-9a-f]*\d[0-9a-f]*", "0")
-    masked = pc.replace_substring_regex(masked, _MASKED_UUID, "0-0-0-0-0")
-    shapes = Values.of_texts(masked).take(alike.codes)
-    first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_SHAPES]
-    texts = [
-        text.strip().partition("\n")[0][:1000] for text in messages.distinct.take(first).to_pylist()
-    ]
-    return [_parse(text, frozenset(context)) for text in texts]
-
-
-@lru_cache(maxsize=MAX_SHAPES)
-def _parse(text: str, context: frozenset[str]) -> Sentence:
-    """Returns a message as a sentence. It is needed again for each subject and group of logs."""
-    return Sentence(text, tuple(tokenize(text)), context)
-
-
-def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
-    """Returns templates that give each sentence the meaning that a reader finds in it.
-
-    Templates are kept general, so that they match other logs of the same system. If one would also
-    match a sentence with another meaning or more values, that sentence gets an exact template ahead
-    of it.
-    """
-    readings = [sentence.read_with(read) for sentence in sentences]
-    texts = dict(enumerate(sentence.text for sentence in sentences))
-    templates: list[Template] = []
-    fitted: dict[int, Template] = {}
-
-    # a later template may capture an earlier sentence
-    for position in [*range(len(sentences))] * 2:
-        reading = readings[position]
-        fit = fitted.get(position)
-        meaning, slots = (
-            (reading.meaning, {*reading.slots.values()} - {None}) if reading else ("", set())
-        )
-        if fit:
-            right = fit.meaning == meaning and len(fit.expression.groups) >= len(slots)
-        else:
-            right = not meaning
-        if right or len(templates) == MAX_TEMPLATES:
-            continue
-        text = sentences[position].template(
-            reading, whole=fit is not None and fit.meaning != meaning
-        )
-        if not re.search(r"}{(?!list)", text) and all(
-            text != other.text for other in templates
-        ):  # values that touch are garbled
-            with suppress(TracekitError):  # too long for a regular expression
-                template = compile_template(text, meaning)
-                taken = dict.fromkeys(template.match(texts), template)
-                templates.insert(0 if fit else len(templates), template)
-                fitted = fitted | taken if fit else taken | fitted
-    return templates
-
-
-def unread(sentences: Sequence[Sentence], templates: Sequence[Template]) -> Iterator[str]:
-    """Yields distinct templates for the sentences that none of the given ones matches."""
-    texts = dict(enumerate(sentence.text for sentence in sentences))
-    fitted = {position for template in templates for position in template.match(texts)}
-    seen = set()
-    for position, sentence in enumerate(sentences):
-        if position not in fitted and (text := sentence.template(None, whole=True)) not in seen:
-            seen.add(text)
-            yield text
 
 
 def _with_subject(sentence: Sentence, reading: Reading | None) -> Reading | None:

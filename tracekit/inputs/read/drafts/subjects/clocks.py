@@ -15,7 +15,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.vector_clocks import parse_clock
 from tracekit.inputs.read.accounts.naming import SPELLED_OUT
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, words
-from tracekit.inputs.read.drafts.log_columns import Strings, inline
+from tracekit.inputs.read.drafts.log_columns import LogColumns, Strings, inline
 from tracekit.inputs.read.drafts.subjects.parties import (
     ACTS,
     INTERNAL,
@@ -25,6 +25,7 @@ from tracekit.inputs.read.drafts.subjects.parties import (
     Parties,
 )
 from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.trace.columns import matching
 
 Stamps = Sequence[list[int] | dict[str, int] | None]
 """By row, a vector, or a Lamport timestamp as a list of one number."""
@@ -32,6 +33,10 @@ Stamps = Sequence[list[int] | dict[str, int] | None]
 MAX_OPTIONS = 4
 MAX_SCORED = 2000
 COUNT = re.compile(r"[0-9]{1,9}(?:\.0+)?")
+_OPENING = r"""(?:[\[({<]\W*|(?:^|\W)["'])"""
+_FIRST_ENTRY = r"""(?:[\w.-]+|["'][^"']+)\W*(?::|=>?|->)\s*\d"""
+VECTOR_START = rf"{_OPENING}(?:\d+[\s,;|]+\d|{_FIRST_ENTRY})"
+"""Matches the start of any vector clock in a sentence, and much else."""
 
 
 class Step(NamedTuple):
@@ -40,6 +45,32 @@ class Step(NamedTuple):
     row: int
     size: int
     is_later: bool
+
+
+def labels_lamport(log: LogColumns) -> bool:
+    """Whether a line calls a number its Lamport timestamp."""
+    return bool(matching(log.table.texts, log.clock_labels["lamport"]).any())
+
+
+def may_have_clocks(log: LogColumns) -> bool:
+    """Whether a log has anything like a logical clock. It is much quicker than finding one."""
+    if log.is_table or labels_lamport(log):
+        return True
+    columns = [log.table.column(path) for path in log.paths]
+    examples = (example for path in log.paths for example in log.examples(path))
+    return (
+        not all(column.is_text for column in columns)
+        or any(map(_is_clock, examples))
+        or any(matching(column.distinct, VECTOR_START).any() for column in columns)
+    )
+
+
+def _is_clock(text: str) -> bool:
+    """Whether a cell is a vector, or a number that may be one of its components."""
+    try:
+        return bool(parse_clock(text))
+    except (ValueError, TypeError):
+        return False
 
 
 class Clocks:

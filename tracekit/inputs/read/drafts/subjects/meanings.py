@@ -9,8 +9,6 @@ from dataclasses import replace
 from functools import partial
 from itertools import islice
 
-import numpy as np
-
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count
 from tracekit.inputs.read.drafts.guesses import (
@@ -34,22 +32,17 @@ from tracekit.inputs.read.drafts.log_columns import (
 )
 from tracekit.inputs.read.drafts.prose import messages as message_readers
 from tracekit.inputs.read.drafts.prose import protocols as readers
-from tracekit.inputs.read.drafts.prose.sentences import (
-    BESIDE_RAFT,
-    Reader,
-    Sentence,
-    mine,
-    sentences_of,
-    unread,
-)
+from tracekit.inputs.read.drafts.prose.mining import Messages
+from tracekit.inputs.read.drafts.prose.sentences import BESIDE_RAFT, Reader
 from tracekit.inputs.read.drafts.subjects import calls, labels
 from tracekit.inputs.read.drafts.subjects import protocol_columns as protocols
 from tracekit.inputs.read.drafts.subjects.exchange import BESIDE, Exchange
 from tracekit.inputs.read.drafts.subjects.parties import RECEIVE, SEND
 from tracekit.inputs.read.drafts.subjects.protocol_columns import Fields
 from tracekit.inputs.read.drafts.subjects.snapshots import cuts, snapshots
-from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.inputs.read.language.message_templates import MEANING, Template
 from tracekit.inputs.read.mappings.rows.table import add_templates
+from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.run import DEFAULTS
 
@@ -117,9 +110,10 @@ class Subjects:
         if looks_like_raft(log.text):
             context.add(BESIDE_RAFT)
         paths = [path for path in log.paths if _is_message(log, path)]
-        self.messages = {path: sentences_of(log.table.column(path), context) for path in paths}
+        self.messages = {path: Messages(log.table.column(path), context) for path in paths}
         self.prose = [path for path in paths if _is_prose(log, path)]
         self.log = replace(log, used={*log.used, *self.prose})
+        self._matched: dict[tuple[str, *tuple[Template, ...]], tuple[LogTable, list[str]]] = {}
 
     def best(self, wanted: Sequence[Subject]) -> tuple[Subject, Tables, LogColumns]:
         """Returns the first subject that the log is about, and its tables.
@@ -140,11 +134,64 @@ class Subjects:
         """Yields the tables of a subject for each column that says something about it."""
         if subject.needs and not _mentions(self.log, subject.needs):
             return
-        for column, view in _views(self.log, self.messages, subject):
+        for column, view in self._views(subject):
             if tables := subject.build(view):
                 shown = column or next((path for path in self.prose if not tables.checkable), "")
                 lines = _templates(shown, self.messages[shown], view) if shown else []
                 yield replace(tables, lines=lines + tables.lines), view
+
+    def _views(self, subject: Subject) -> Iterator[tuple[str, LogColumns]]:
+        """Yields the log with the templates of each column that a reader understands.
+
+        The richest comes first, and the log without any templates comes last.
+        """
+        views = [(path, view) for path in self.messages if (view := self._view(subject, path))]
+        yield from sorted(
+            views, key=lambda view: (-len(view[1].words(MEANING)), -view[1].present(MEANING).sum())
+        )
+        yield "", _unclaimed(self.log)
+
+    def _view(self, subject: Subject, column: str) -> LogColumns | None:
+        """Returns the log with the templates that a subject finds for a column, if it finds any."""
+        log = self.log
+        is_label = log.is_table and (not _is_prose(log, column) or _has_phrases(log, column))
+        has_only_roles = all(label.lower() in ROLES for label in log.words(column))
+        read = (is_label and not has_only_roles and subject.read_label) or subject.read
+        templates = self.messages[column].mine(read) if read else []
+        says_more = any(
+            template.meaning not in (SEND, RECEIVE, labels.DROP, labels.UNDER_WAY)
+            for template in templates
+        )
+        # Markers may have their name in another column.
+        is_enough = says_more or read in (subject.read, labels.snapshot)
+        if not templates or not is_enough:
+            return None
+
+        table, slots = self._match(column, templates)
+        if MEANING not in slots:
+            return None
+        view = replace(
+            _unclaimed(log),
+            table=table,
+            paths=list(dict.fromkeys([*log.paths, *slots])),
+            templates=templates,
+            label=column if is_label else "",
+        )
+        view.used |= {MEANING} if is_named(column, "raft.role") else {MEANING, column}
+        return view
+
+    def _match(self, column: str, templates: Sequence[Template]) -> tuple[LogTable, list[str]]:
+        """Returns a copy of the table with the columns that some templates fill, and their names.
+
+        Several subjects often find the same templates.
+        """
+        key = (column, *templates)
+        if key not in self._matched:
+            table = self.log.table.copy()
+            names = add_templates(table, column, templates)
+            self._matched[key] = table, [name for name in names if table.column(name).present.any()]
+        table, slots = self._matched[key]
+        return table.copy(), slots
 
 
 def _mentions(log: LogColumns, spec: str) -> bool:
@@ -153,10 +200,10 @@ def _mentions(log: LogColumns, spec: str) -> bool:
     return bool(re.search(pattern, " ".join(log.paths)) or matching(log.table.texts, pattern).any())
 
 
-def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[str]:
+def _templates(column: str, messages: Messages, log: LogColumns) -> list[str]:
     """Writes the table of templates, with the first messages that have none as comments."""
     lines = [f"{inline(template.text)} = {inline(template.meaning)}" for template in log.templates]
-    if others := list(islice(unread(sentences, log.templates), UNREAD)):
+    if others := list(islice(messages.unread(log.templates), UNREAD)):
         left = count(int((log.present(column) & ~log.meant(*log.words(MEANING))).sum()), "line")
         lines.append(f"# No meaning was found for {left}. Assign one to each message that matters:")
         lines += [f'# {clean(inline(text))} = ""' for text in others]
@@ -210,49 +257,6 @@ def _is_message(log: LogColumns, path: str) -> bool:
     if is_named(path, "commit.vote", "client", "error", "contents"):
         return False
     return _is_prose(log, path) or any(not re.search(r"\d", word) for word in log.words(path))
-
-
-def _views(
-    log: LogColumns, messages: dict[str, list[Sentence]], subject: Subject
-) -> Iterator[tuple[str, LogColumns]]:
-    """Yields the log with the templates of each column that a reader understands.
-
-    The richest comes first, and the log without any templates comes last.
-    """
-    views = []
-    for column, sentences in messages.items():
-        is_label = log.is_table and (not _is_prose(log, column) or _has_phrases(log, column))
-        has_only_roles = all(label.lower() in ROLES for label in log.words(column))
-        read = (is_label and not has_only_roles and subject.read_label) or subject.read
-        templates = mine(sentences, read) if read else []
-        says_more = any(
-            template.meaning not in (SEND, RECEIVE, labels.DROP, labels.UNDER_WAY)
-            for template in templates
-        )
-        # Markers may have their name in another column.
-        is_enough = says_more or read in (subject.read, labels.snapshot)
-        if not templates or not is_enough:
-            continue
-        table = log.table.take(np.arange(len(log.table)))
-        slots = [
-            name
-            for name in add_templates(table, column, templates)
-            if table.column(name).present.any()
-        ]
-        view = replace(
-            _unclaimed(log),
-            table=table,
-            paths=list(dict.fromkeys([*log.paths, *slots])),
-            templates=templates,
-            label=column if is_label else "",
-        )
-        view.used |= {MEANING} if is_named(column, "raft.role") else {MEANING, column}
-        if MEANING in slots:
-            views.append((column, view))
-    yield from sorted(
-        views, key=lambda view: (-len(view[1].words(MEANING)), -view[1].present(MEANING).sum())
-    )
-    yield "", _unclaimed(log)
 
 
 def _unclaimed(log: LogColumns) -> LogColumns:
