@@ -178,7 +178,7 @@ def save_address_space() -> None:
     Raises TracekitError TK114 if not even the libraries fit. Some of them would end the process.
     """
     if _soft_limit("RLIMIT_AS") < sys.maxsize:
-        _tune_allocator(M_ARENA_MAX, 1)
+        share_one_heap()
     for option, name, least in (
         ("-v", "RLIMIT_AS", MINIMUM + RESERVED),
         ("-d", "RLIMIT_DATA", MINIMUM // 2),
@@ -190,6 +190,11 @@ def save_address_space() -> None:
             raise error
 
 
+def share_one_heap() -> None:
+    """From now on, a thread can reuse what another has freed, and reserves nothing for itself."""
+    _tune_allocator(M_ARENA_MAX, 1)
+
+
 def keep_freed() -> None:
     """From now on, freed memory stays in the process.
 
@@ -197,12 +202,9 @@ def keep_freed() -> None:
     """
     global _keeps_freed
     _keeps_freed = True
-    for option, value in (
-        (M_ARENA_MAX, 1),
-        (M_TRIM_THRESHOLD, 1 << 30),
-        (M_MMAP_THRESHOLD, 32 << 20),
-    ):
-        _tune_allocator(option, value)
+    share_one_heap()
+    _tune_allocator(M_TRIM_THRESHOLD, 1 << 30)
+    _tune_allocator(M_MMAP_THRESHOLD, 32 << 20)
 
 
 def _tune_allocator(option: int, value: int) -> None:

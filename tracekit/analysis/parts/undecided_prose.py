@@ -28,7 +28,7 @@ def starts_undecided(log: Path) -> bool:
     if not log.is_file() or is_binary(head_of(log)):
         return False
     start = MemoryPath.of_file(log, read_start(log, START, finish_line=True).text)
-    if recognise(start, start.read_bytes()):
+    if recognise(start, head_of(start)):
         return False
     inputs = read_runs(Files({log.name: start}, {log.name}), Config())
     return any(stays_undecided(whole.analyze(trace)) for trace in inputs.runs)

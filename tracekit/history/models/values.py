@@ -329,12 +329,17 @@ def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
 
 def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Values]:
     columns = (invoked, returned)
-    low = min(int(column.array.min(where=column.filled, initial=0)) for column in columns)
-    high = max(int(column.array.max(where=column.filled, initial=-1)) for column in columns)
-    if low >= 0 and 0 <= high < 8 * len(invoked):
+    # A product is several times faster than a search among the filled rows.
+    numbers_or_zeros = [column.array * column.filled for column in columns]
+    low = min(int(numbers.min(initial=0)) for numbers in numbers_or_zeros)
+    high = max(int(numbers.max(initial=0)) for numbers in numbers_or_zeros)
+    has_numbers = any(column.filled.any() for column in columns)
+    if has_numbers and low >= 0 and high < 8 * len(invoked):
         # Small numbers serve as their own codes, because sorting a million of them costs more than
         # the whole check.
-        first, second = ((column.array + 1) * column.filled for column in columns)
+        first, second = numbers_or_zeros
+        first += invoked.filled
+        second += returned.filled
         return first, second, Values(Texts(["null"]), range(high + 1))
     present = np.concatenate([invoked.filled, returned.filled])
     numbers, number_index = factorize(np.concatenate([invoked.array, returned.array])[present])

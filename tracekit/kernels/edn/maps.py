@@ -6,6 +6,7 @@
 Nearly all maps of a history have the same keys in the same order. So each key remembers the text
 that last led from its value to the next one, here ``, :f ``. If the same bytes follow in the next
 map, they must split in the same way, and one comparison replaces scanning and looking up the key.
+A value that is a number is read in the same pass.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from tracekit.kernels.edn.forms import (
     skip_flat_vector,
     skip_form,
 )
+from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, read_atom
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import (
     CLOSE_BRACE,
@@ -126,7 +128,8 @@ def follow_keys(
     keys: Array,
     key: int,
     seen_keys: int,
-    out: Array,
+    spans_out: Array,
+    numbers_out: Array,
 ) -> tuple[int, int, int]:
     """Records values for as long as the text before each is what last followed the previous key.
 
@@ -139,8 +142,11 @@ def follow_keys(
         if value < 0 or seen_keys >> following & 1:
             break
         c = text[value & UNSIGNED]
-        if is_plain(c) and not (json and c == COLON):
+        number = NOT_READ
+        if c == COLON and not json:
             stop = skip_atom(text, value, limit, json)
+        elif is_plain(c) and c != COLON:
+            stop, number = read_atom(text, value, limit, json)
         elif c in (OPEN_BRACKET, OPEN_BRACE, QUOTE):
             stop = skip_flat_vector(text, value, limit)
             if stop < 0:
@@ -152,8 +158,9 @@ def follow_keys(
         i = stop
         key = following
         seen_keys |= 1 << key
-        out[key, 0] = value
-        out[key, 1] = stop
+        spans_out[key, 0] = value
+        spans_out[key, 1] = stop
+        numbers_out[key] = number
     return i, key, seen_keys
 
 
@@ -166,7 +173,8 @@ def scan_map(
     json: int,
     stack: Array,
     keys: Array,
-    out: Array,
+    spans_out: Array,
+    numbers_out: Array,
     state: Array,
 ) -> int:
     """Records the values of the map at `i`.
@@ -175,7 +183,8 @@ def scan_map(
     """
     known = int(state[KNOWN])
     row = int(state[MAPS])
-    spans = out[:, row]
+    spans = spans_out[:, row]
+    numbers = numbers_out[:, row]
     status = GOOD
     key = MAX_KEYS
     seen_keys = 0
@@ -183,7 +192,7 @@ def scan_map(
     while True:
         if status == GOOD:
             i, key, seen_keys = follow_keys(
-                text, words, i, limit, json, stack, keys, key, seen_keys, spans
+                text, words, i, limit, json, stack, keys, key, seen_keys, spans, numbers
             )
 
         # Find the key.
@@ -229,7 +238,8 @@ def scan_map(
             keys[key, 0] = key_start
             keys[key, 1] = key_end
             known += 1
-            out[key, :row] = -1
+            spans_out[key, :row] = -1
+            numbers_out[key, :row] = NO_VALUE
         # Without a blank after it, the key could be the start of a longer one.
         if key_end < value:
             keys[previous, NEXT] = key
@@ -242,6 +252,7 @@ def scan_map(
         seen_keys |= 1 << key
         spans[key, 0] = value
         spans[key, 1] = i
+        numbers[key] = read_atom(text, value, i, json)[1]
 
     state[KNOWN] = known
     state[USED] = seen_keys if status == GOOD else 0
@@ -260,6 +271,7 @@ def scan(
     keys: Array,
     maps_out: Array,
     spans_out: Array,
+    numbers_out: Array,
     state: Array,
 ) -> int:
     """Finds the top-level maps and their values, ignoring brackets around them.
@@ -278,6 +290,7 @@ def scan(
     maps_out: int64, shape (5, m): start, end, outcome, and first and last line, from 0.
     spans_out: int64, shape (MAX_KEYS, m, 2): for each known key, the start and end of its value in
         each map, or -1.
+    numbers_out: int64, shape (MAX_KEYS, m): those values as `read_atom` returns them.
     state: int64, shape (7,), zero at first: the offset, keys known, maps found by this call,
         scratch, open top-level brackets, scratch, and the line.
     """
@@ -313,7 +326,9 @@ def scan(
             state[STATUS] = NO_MAP
             if c == OPEN_BRACE:
                 limit = ends[line] if one_line else end
-                i = scan_map(text, words, i, limit, json, stack, keys, spans_out, state)
+                i = scan_map(
+                    text, words, i, limit, json, stack, keys, spans_out, numbers_out, state
+                )
             if state[STATUS] > UNUSUAL:  # After an error, resume on the next line.
                 i = ends[line_at(ends, line, i)]
             maps_out[END, row] = i
@@ -322,7 +337,7 @@ def scan(
 
             missing_keys = ((1 << state[KNOWN]) - 1) ^ state[USED]
             if missing_keys:
-                mark_missing(missing_keys, spans_out[: state[KNOWN], row])
+                mark_missing(missing_keys, spans_out[: state[KNOWN], row], numbers_out[:, row])
             row += 1
             used |= state[USED]
 
@@ -333,12 +348,13 @@ def scan(
 
 
 @kernel
-def mark_missing(missing_keys: int, spans_out: Array) -> None:
-    """Sets the spans of some keys, which are given as bits, to -1."""
+def mark_missing(missing_keys: int, spans_out: Array, numbers_out: Array) -> None:
+    """Records that a map lacks some keys, which are given as bits."""
     for key in range(len(spans_out)):
         if missing_keys >> key & 1:
             spans_out[key, 0] = -1
             spans_out[key, 1] = -1
+            numbers_out[key] = NO_VALUE
 
 
 @kernel

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from tracekit.kernels.edn.forms import Array, is_plain, skip_atom, skip_blank, skip_form
+from tracekit.kernels.edn.forms import UNSIGNED, Array, is_plain, skip_blank, skip_form
+from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, read_atom
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import (
     COLON,
@@ -13,35 +14,47 @@ from tracekit.kernels.text.characters import (
     UNDERSCORE,
 )
 
+START, END, NUMBER = range(3)
+"""The columns that describe an element: its span, and its value as `read_atom` returns it."""
+
 
 @kernel
-def elements(
-    text: Array, start: int, end: int, json: int, out: Array, at: int, most: int, stack: Array
-) -> int:
-    """Writes the spans of a vector's elements to `out` from row `at`.
+def elements(text: Array, start: int, end: int, json: int, out: Array, stack: Array) -> int:
+    """Describes the elements of a vector in the three rows of `out`. Missing ones get -1.
 
-    Returns their number, or -1 if the value is not a vector or has more than `most` elements.
+    Returns their number, or -1 if the value is not a vector or has more than three elements.
     """
     if text[start] != OPEN_BRACKET and (json or text[start] != OPEN_PAREN):
         return -1
-    i = start + 1
+    i = skip_blank(text, start + 1, end, json)
     count = 0
-    while True:
-        i = skip_blank(text, i, end, json)
-        if i >= end - 1:
-            return count
-        if count == most or (text[i] == HASH and text[i + 1] == UNDERSCORE):
+    while i < end - 1:
+        c = text[i & UNSIGNED]
+        if count == 3 or (c == HASH and text[i + 1] == UNDERSCORE):
             return -1
-        if is_plain(text[i]):
-            stop = skip_atom(text, i, end - 1, json)
+        number = NOT_READ
+        if is_plain(c):
+            stop, number = read_atom(text, i, end - 1, json)
         else:
             stop = skip_form(text, i, end - 1, json, stack)
         if stop < 0:
             return -1
-        out[at + count, 0] = i
-        out[at + count, 1] = stop
-        i = stop
+        out[count & UNSIGNED, START] = i
+        out[count & UNSIGNED, END] = stop
+        out[count & UNSIGNED, NUMBER] = number
         count += 1
+        i = skip_blank(text, stop, end, json)
+    mark_missing(out, count)
+    return count
+
+
+@kernel
+def mark_missing(out: Array, count: int) -> None:
+    """Records that a vector has only `count` of three elements."""
+    for k in range(count, 3):
+        out[k & UNSIGNED, START] = -1
+        out[k & UNSIGNED, END] = -1
+        out[k & UNSIGNED, NUMBER] = NO_VALUE
 
 
 @kernel
@@ -52,17 +65,15 @@ def members(
 
     Other and missing values get the count -1.
 
-    spans: int64, shape (n, 2). count_out: shape (n,). parts_out: shape (3 * n, 2): the elements'
-        spans, or -1.
+    spans: int64, shape (n, 2). count_out: shape (n,). parts_out: shape (n, 3, 3): see `elements`.
     """
     for row in range(len(spans)):
         start = spans[row, 0]
-        end = spans[row, 1]
-        count_out[row] = (
-            elements(text, start, end, json, parts_out, 3 * row, 3, stack) if start >= 0 else -1
-        )
-        for k in range(max(count_out[row], 0), 3):
-            parts_out[3 * row + k, 0] = parts_out[3 * row + k, 1] = -1
+        parts = parts_out[row]
+        count = elements(text, start, spans[row, 1], json, parts, stack) if start >= 0 else -1
+        if count < 0:
+            mark_missing(parts, 0)
+        count_out[row] = count
 
 
 @kernel
@@ -78,7 +89,7 @@ def micro_operations(
     spans: int64, shape (n, 2).
     count_out: int64, shape (n,): the number of micro-operations in each value; -1 if it is not such
         a list.
-    parts_out: int64, shape (3 * m, 2): the spans of each f, key and value; -1 for a missing value.
+    parts_out: int64, shape (m, 3, 3): the f, key and value of each; see `elements`.
     """
     total = 0
     for row in range(len(spans)):
@@ -93,14 +104,12 @@ def micro_operations(
             i = skip_blank(text, i, end, json)
             if i >= end - 1:
                 break
-            at = 3 * (total + count)
+            at = total + count
             if at == len(parts_out):
                 return ~total
             stop = skip_form(text, i, end - 1, json, stack)
-            parts = elements(text, i, stop, json, parts_out, at, 3, stack) if stop > 0 else -1
-            named = parts >= 2 and text[parts_out[at, 0]] == (QUOTE if json else COLON)
-            if parts == 2:
-                parts_out[at + 2, 0] = parts_out[at + 2, 1] = -1
+            parts = elements(text, i, stop, json, parts_out[at], stack) if stop > 0 else -1
+            named = parts >= 2 and text[parts_out[at, 0, START]] == (QUOTE if json else COLON)
             i = stop
             count = count + 1 if named else -1
         if count >= 0:

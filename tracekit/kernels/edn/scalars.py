@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tracekit.kernels.edn.forms import EDN, ENDS_ATOM, UNSIGNED, Array
+from tracekit.kernels.edn.forms import EDN, ENDS_ATOM, UNSIGNED, Array, skip_atom
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import (
     BACKSLASH,
@@ -36,6 +36,30 @@ NIL_LETTERS, NULL_LETTERS, TRUE_LETTERS, FALSE_LETTERS, UUID_LETTERS, INST_LETTE
     for letters in (b"nil", b"null", b"true", b"false", b"uuid", b"inst")
 )
 """Some words as `pack` returns them."""
+NO_VALUE, NOT_READ = -1, -2
+"""What `read_atom` returns for nil, and for whatever else is not a natural number."""
+
+
+@kernel
+def read_atom(text: Array, start: int, end: int, json: int) -> tuple[int, int]:
+    """The offset after an atom, and its value if it is a natural number. See `integer_at`.
+
+    Most values of a history are such numbers or nil, so they need no second look.
+    """
+    first = text[start & UNSIGNED]
+    max_digits = 1 if first == ZERO else 19 - int(first == NINE)
+    last_digit = min(start + max_digits, end)
+    i = start
+    number = 0
+    while i < last_digit and ZERO <= text[i & UNSIGNED] <= NINE:
+        number = number * 10 + (int(text[i & UNSIGNED]) - ZERO)
+        i += 1
+    if i > start and (i == end or ENDS_ATOM[text[i & UNSIGNED]] >> json & 1):
+        return i, number
+
+    i = skip_atom(text, start, end, json)
+    is_nil = first == LETTER_N and word(text, start, i, json) == NIL_WORD
+    return i, NO_VALUE if is_nil else NOT_READ
 
 
 @kernel

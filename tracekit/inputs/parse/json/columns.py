@@ -19,6 +19,7 @@ from tracekit.history.canonical import BYTES_PER_STEP as BYTES_PER_STEP
 from tracekit.history.canonical import rewrite_in_bulk, write_canonical
 from tracekit.inputs.parse.columns import coded
 from tracekit.kernels.edn.forms import JSON, MAX_DEPTH
+from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ
 from tracekit.kernels.edn.values import INTEGER, NULL, OTHER, TEXT
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, numbers_of
@@ -110,6 +111,21 @@ class Part(NamedTuple):
         """Returns rows without a value. They take no memory."""
         zeros = np.broadcast_to(np.int8(0), rows)
         return cls(zeros, zeros)
+
+    @classmethod
+    def of_atoms(
+        cls, source: Source, spans: Int64, numbers: Int64, is_remark: bool = False
+    ) -> Part:
+        """Like `of`, given the values as `read_atom` returns them."""
+        least = numbers.min(initial=0)
+        if least == NOT_READ:
+            return cls.of(source, np.ascontiguousarray(spans), is_remark)
+        if least != NO_VALUE:
+            return cls(np.broadcast_to(np.int8(INTEGER), len(numbers)), narrow(numbers))
+        has_value = numbers != NO_VALUE
+        if not has_value.any():
+            return cls.absent(len(numbers))
+        return cls(has_value * np.int8(INTEGER), narrow(np.maximum(numbers, 0)))
 
     @classmethod
     def of(cls, source: Source, spans: Int64, is_remark: bool = False) -> Part:

@@ -295,10 +295,13 @@ def test_compiled_scanning_is_interpreted_scanning(data: bytes, as_json: bool) -
         stack = np.zeros(100, np.int64)
         maps = np.zeros((5, 20), np.int64)
         spans = np.zeros((62, 20, 2), np.int64)
+        numbers = np.zeros((62, 20), np.int64)
         words = Source(data, 0, work, str).words
         ends = np.r_[offsets_of(b"\n", data), len(data)]
-        used = kernel.scan(text, words, ends, int(as_json), 1, stack, keys, maps, spans, state)
-        found.append((used, keys, state, maps, spans))
+        used = kernel.scan(
+            text, words, ends, int(as_json), 1, stack, keys, maps, spans, numbers, state
+        )
+        found.append((used, keys, state, maps, spans, numbers))
     for interpreted, compiled in zip(*found, strict=True):
         assert np.array_equal(interpreted, compiled)
 

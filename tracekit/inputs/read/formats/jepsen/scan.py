@@ -38,8 +38,9 @@ from tracekit.kernels.edn.maps import (
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column
 
-OPERATIONS = 1 << 16
-"""The maximum number of operations in a batch."""
+OPERATIONS = 1 << 15
+"""The maximum number of operations in a batch. With more, the C library would get fresh pages from
+the system for each piece."""
 LOOK_BACK = 1000
 """The end of a piece is looked for among this many lines."""
 
@@ -344,21 +345,35 @@ def _scan(piece: Piece, source: Source, earlier: Sequence[str], one_line: bool) 
     rows = min(OPERATIONS, len(ends) + len(data) // 1000)
     table = np.empty((5, rows), np.int64)
     spans = np.empty((MAX_KEYS, rows, 2), np.int64)
+    numbers = np.empty((MAX_KEYS, rows), np.int64)
     batches: list[_Batch] = []
     while not batches or state[OFFSET] < len(data):
         used = kernels("edn.maps", source.work).scan(
-            data, source.words, ends, source.json, int(one_line), stack, keys, table, spans, state
+            data,
+            source.words,
+            ends,
+            source.json,
+            int(one_line),
+            stack,
+            keys,
+            table,
+            spans,
+            numbers,
+            state,
         )
         written = [source.text(*span) for span in keys[: state[KNOWN], :2].tolist()]
         names = _names([*earlier, *written])
         own = {key: names[key] for key in written}
-        batches.append(_batch(source, own, used, table[:, : state[MAPS]], spans[:, : state[MAPS]]))
+        found = (output[:, : state[MAPS]] for output in (table, spans, numbers))
+        batches.append(_batch(source, own, used, *found))
     return _Scanned(
         piece, batches, written, int(state[OPEN]) - _brackets_of_other_output(data, batches)
     )
 
 
-def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans: Int64) -> _Batch:
+def _batch(
+    source: Source, names: dict[str, str], used: int, table: Int64, spans: Int64, numbers: Int64
+) -> _Batch:
     """Converts what the kernel has found.
 
     names: by key, in its order.
@@ -367,19 +382,18 @@ def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans
     parts = {}
     values = b""
     sizes = np.zeros(table.shape[1], np.int8)
-    for number, (key, name) in enumerate(names.items()):
-        if not used >> number & 1:
+    for position, (key, name) in enumerate(names.items()):
+        if not used >> position & 1:
             continue
         if name == "value":
-            own = spans[number]
+            own = spans[position]
             own[:, 1] += own[:, 0] >= 0  # An ellipsis is recognized by what follows it.
             parts[key] = Part.absent(len(own))
             sizes = narrow(own[:, 1] - own[:, 0])
             values = source.gather(own).buffers()[2]
         else:
-            parts[key] = Part.of(
-                source, spans[number], is_remark=name not in MEANINGFUL and not source.json
-            )
+            is_remark = name not in MEANINGFUL and not source.json
+            parts[key] = Part.of_atoms(source, spans[position], numbers[position], is_remark)
 
     status = table[2].astype(np.int8)
     return _Batch(

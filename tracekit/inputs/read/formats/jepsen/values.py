@@ -16,6 +16,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
 from tracekit.base.threads import parallel_map
 from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.json.columns import Bad, JsonColumn, Part, Source, row_ranges
+from tracekit.kernels.edn.operations import NUMBER, START
 from tracekit.kernels.edn.values import NULL
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
@@ -102,11 +103,11 @@ def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, 
         room = max(1024, len(own))
         while total < 0:
             room *= 4
-            parts = np.empty((3 * room, 2), np.int64)
+            parts = _room_for_triples(room)
             total = kernels("edn.operations", source.work).micro_operations(
                 source.data, source.json, own, counts[some], parts, source.stack
             )
-        return _members((source, source, source.verbatim), parts[: 3 * total])
+        return _members((source, source, source.verbatim), parts[:total])
 
     return counts, [
         JsonColumn(parts)
@@ -114,15 +115,16 @@ def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, 
     ]
 
 
-def _members(sources: Sequence[Source], parts: Int64) -> list[Part]:
-    """Reads triples of values, whose byte ranges follow each other.
+def _room_for_triples(count: int) -> Int64:
+    """Returns the output for the kernel `elements`, stored so that each column is contiguous."""
+    return np.empty((3, 3, count), np.int64).transpose(2, 0, 1)
 
-    Each of the three has its source.
-    """
-    members = (parts[k::3] for k in range(3))
+
+def _members(sources: Sequence[Source], triples: Int64) -> list[Part]:
+    """Reads the three elements that the kernel has found in each value, each with its source."""
     return [
-        Part.of(source, own) if own[:, 0].max(initial=-1) >= 0 else Part.absent(len(own))
-        for source, own in zip(sources, members, strict=True)
+        Part.of_atoms(source, triples[:, k, :NUMBER], triples[:, k, NUMBER])
+        for k, source in enumerate(sources)
     ]
 
 
@@ -161,14 +163,13 @@ def independent(
         has_value = present[rows]
         is_cas = cas[rows] & has_value
 
-        # Each value has three slots in `parts`, for the byte ranges of its elements.
         counts = np.empty(len(batch), np.int64)
-        parts = np.empty((3 * len(batch), 2), np.int64)
+        parts = _room_for_triples(len(batch))
         kernels("edn.operations", source.work).members(
             source.data, source.json, batch, counts, parts, source.stack
         )
-        key_starts = parts[::3, 0]
-        second_starts = parts[1::3, 0]
+        key_starts = parts[:, 0, START]
+        second_starts = parts[:, 1, START]
 
         # A cas is either [key old new] or [key [old new]]. Every other value must be a pair.
         has_new[rows] = counts == 3
