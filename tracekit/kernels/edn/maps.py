@@ -23,7 +23,7 @@ from tracekit.kernels.edn.forms import (
     skip_flat_vector,
     skip_form,
 )
-from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, read_atom
+from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, code_of_other, read_number
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import (
     CLOSE_BRACE,
@@ -80,12 +80,14 @@ def same_words(words: Array, a: int, b: int, length: int) -> bool:
     """Like `same_bytes`, but faster, and False within eight bytes of the end of the text."""
     if max(a, b) + length >= len(words):
         return False
-    while length > 8 and words[a & UNSIGNED] == words[b & UNSIGNED]:
+    while length > 8:
+        if words[a & UNSIGNED] != words[b & UNSIGNED]:
+            return False
         a += 8
         b += 8
         length -= 8
     difference = words[a & UNSIGNED] ^ words[b & UNSIGNED]
-    return length <= 8 and not difference & FIRST_BYTES[length & UNSIGNED]
+    return not difference & FIRST_BYTES[length & UNSIGNED]
 
 
 @kernel
@@ -112,9 +114,26 @@ def after_expected_key(words: Array, i: int, end: int, previous: Array) -> int:
     previous: that key's row of `keys`.
     """
     size = previous[GAP_SIZE]
-    if 0 < size < end - i and same_words(words, previous[GAP], i, size):
-        return int(i + size)
-    return -1
+    after = int(i + size)
+    if size == 0 or after >= min(end, len(words)):
+        return -1
+    gap = previous[GAP]
+    if size > 8:
+        return after if same_words(words, gap, i, size) else -1
+    difference = words[gap & UNSIGNED] ^ words[i & UNSIGNED]
+    return -1 if difference & FIRST_BYTES[size & UNSIGNED] else after
+
+
+@kernel
+def skip_usual_value(text: Array, i: int, end: int, json: int, stack: Array) -> int:
+    """Like `skip_form`, but faster, and negative for a form that may not be a value by itself."""
+    c = text[i & UNSIGNED]
+    if is_plain(c) and not (json and c == COLON):
+        return skip_atom(text, i, end, json)
+    if c not in (OPEN_BRACKET, OPEN_BRACE, QUOTE):
+        return -1
+    stop = skip_flat_vector(text, i, end)
+    return stop if stop >= 0 else skip_form(text, i, end, json, stack)
 
 
 @kernel
@@ -141,18 +160,10 @@ def follow_keys(
         following = previous[NEXT] & KEY_MASK
         if value < 0 or seen_keys >> following & 1:
             break
-        c = text[value & UNSIGNED]
-        number = NOT_READ
-        if c == COLON and not json:
-            stop = skip_atom(text, value, limit, json)
-        elif is_plain(c) and c != COLON:
-            stop, number = read_atom(text, value, limit, json)
-        elif c in (OPEN_BRACKET, OPEN_BRACE, QUOTE):
-            stop = skip_flat_vector(text, value, limit)
-            if stop < 0:
-                stop = skip_form(text, value, limit, json, stack)
-        else:
-            break
+        stop, number = read_number(text, value, limit, json)
+        if number == NOT_READ:
+            stop = skip_usual_value(text, value, limit, json, stack)
+            number = code_of_other(text, value, stop, json)
         if stop < 0:
             break
         i = stop
@@ -252,7 +263,8 @@ def scan_map(
         seen_keys |= 1 << key
         spans[key, 0] = value
         spans[key, 1] = i
-        numbers[key] = read_atom(text, value, i, json)[1]
+        _, number = read_number(text, value, i, json)
+        numbers[key] = code_of_other(text, value, i, json) if number == NOT_READ else number
 
     state[KNOWN] = known
     state[USED] = seen_keys if status == GOOD else 0
@@ -290,7 +302,7 @@ def scan(
     maps_out: int64, shape (5, m): start, end, outcome, and first and last line, from 0.
     spans_out: int64, shape (MAX_KEYS, m, 2): for each known key, the start and end of its value in
         each map, or -1.
-    numbers_out: int64, shape (MAX_KEYS, m): those values as `read_atom` returns them.
+    numbers_out: int64, shape (MAX_KEYS, m): each of those values, NO_VALUE or NOT_READ.
     state: int64, shape (7,), zero at first: the offset, keys known, maps found by this call,
         scratch, open top-level brackets, scratch, and the line.
     """

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tracekit.kernels.edn.forms import UNSIGNED, Array, is_plain, skip_blank, skip_form
-from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, read_atom
+from tracekit.kernels.edn.forms import UNSIGNED, Array, is_plain, skip_atom, skip_blank, skip_form
+from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, code_of_other, read_number
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import (
     COLON,
@@ -15,7 +15,7 @@ from tracekit.kernels.text.characters import (
 )
 
 START, END, NUMBER = range(3)
-"""The columns that describe an element: its span, and its value as `read_atom` returns it."""
+"""The columns that describe an element: its span, and its value, NO_VALUE or NOT_READ."""
 
 
 @kernel
@@ -32,11 +32,13 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, stack: Ar
         c = text[i & UNSIGNED]
         if count == 3 or (c == HASH and text[i + 1] == UNDERSCORE):
             return -1
-        number = NOT_READ
-        if is_plain(c):
-            stop, number = read_atom(text, i, end - 1, json)
-        else:
-            stop = skip_form(text, i, end - 1, json, stack)
+        stop, number = read_number(text, i, end - 1, json)
+        if number == NOT_READ:
+            if is_plain(c):
+                stop = skip_atom(text, i, end - 1, json)
+            else:
+                stop = skip_form(text, i, end - 1, json, stack)
+            number = code_of_other(text, i, stop, json)
         if stop < 0:
             return -1
         out[count & UNSIGNED, START] = i

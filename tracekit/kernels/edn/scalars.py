@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tracekit.kernels.edn.forms import EDN, ENDS_ATOM, UNSIGNED, Array, skip_atom
+from tracekit.kernels.edn.forms import EDN, ENDS_ATOM, UNSIGNED, Array
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import (
     BACKSLASH,
@@ -37,29 +37,40 @@ NIL_LETTERS, NULL_LETTERS, TRUE_LETTERS, FALSE_LETTERS, UUID_LETTERS, INST_LETTE
 )
 """Some words as `pack` returns them."""
 NO_VALUE, NOT_READ = -1, -2
-"""What `read_atom` returns for nil, and for whatever else is not a natural number."""
+"""Most values of a history are natural numbers, so the scanners read those at once. These codes
+stand for nil or a missing value, and for any other value."""
 
 
 @kernel
-def read_atom(text: Array, start: int, end: int, json: int) -> tuple[int, int]:
-    """The offset after an atom, and its value if it is a natural number. See `integer_at`.
+def read_number(text: Array, start: int, end: int, json: int) -> tuple[int, int]:
+    """The offset after the natural number at `start`, and its value, or else NOT_READ.
 
-    Most values of a history are such numbers or nil, so they need no second look.
+    It accepts the same digits as `integer_at`.
     """
     first = text[start & UNSIGNED]
-    max_digits = 1 if first == ZERO else 19 - int(first == NINE)
-    last_digit = min(start + max_digits, end)
-    i = start
-    number = 0
-    while i < last_digit and ZERO <= text[i & UNSIGNED] <= NINE:
-        number = number * 10 + (int(text[i & UNSIGNED]) - ZERO)
+    if not ZERO <= first <= NINE:
+        return start, NOT_READ
+    last = min(start + (1 if first == ZERO else 19 - int(first == NINE)), end)
+    i = start + 1
+    number = first - ZERO
+    while i < last:
+        digit = int(text[i & UNSIGNED]) - ZERO
+        if not 0 <= digit <= 9:
+            break
+        number = number * 10 + digit
         i += 1
-    if i > start and (i == end or ENDS_ATOM[text[i & UNSIGNED]] >> json & 1):
+    if i == end or ENDS_ATOM[text[i & UNSIGNED]] >> json & 1:
         return i, number
+    return i, NOT_READ
 
-    i = skip_atom(text, start, end, json)
-    is_nil = first == LETTER_N and word(text, start, i, json) == NIL_WORD
-    return i, NO_VALUE if is_nil else NOT_READ
+
+@kernel
+def code_of_other(text: Array, start: int, end: int, json: int) -> int:
+    """The code of a value that is not a natural number."""
+    if text[start & UNSIGNED] != LETTER_N or end - start > 4:
+        return NOT_READ
+    is_nil = pack(text, start, end) == (NULL_LETTERS if json else NIL_LETTERS)
+    return NO_VALUE if is_nil else NOT_READ
 
 
 @kernel

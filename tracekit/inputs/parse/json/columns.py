@@ -116,7 +116,7 @@ class Part(NamedTuple):
     def of_atoms(
         cls, source: Source, spans: Int64, numbers: Int64, is_remark: bool = False
     ) -> Part:
-        """Like `of`, given the values as `read_atom` returns them."""
+        """Like `of`, given what a scanner has read: natural numbers, NO_VALUE or NOT_READ."""
         least = numbers.min(initial=0)
         if least == NOT_READ:
             return cls.of(source, np.ascontiguousarray(spans), is_remark)
