@@ -12,7 +12,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64
 from tracekit.english.labels import BEFORE_OWN_NUMBER
 from tracekit.inputs.parse.values import Values
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 
 MIN_AGREEMENT = 0.8
 MAX_NAMES = 200
@@ -31,18 +31,23 @@ def find_writers(
     any_name = "|".join(
         sorted({_generalize(name) for name in names[:MAX_NAMES]}, key=_longest_first)
     )
+    nobody = Values.absent(len(messages))
+    # Extracting groups is slow where they do not match, as in state lines, which have no names.
+    if not len(known) or matching(messages, any_name)[known].mean() < MIN_AGREEMENT:
+        return nobody, nobody
+
     for label in ("", rf"(?i:{BEFORE_OWN_NUMBER})\W{{0,3}}", r"[A-Za-z]"):
         pattern = rf"^(?P<lead>|.*?[^\w.])(?:{label})(?P<name>{any_name})(?:$|[^\w.]|\.\D|\.$)"
         parts = pc.extract_regex(messages, pattern)
         named = pc.struct_field(parts, "name")
         expected = pa.array(known_names, named.type)
         agrees = numbers_of(pc.equal(named.take(known), expected).fill_null(False))
-        if len(known) and agrees.mean() >= MIN_AGREEMENT:
+        if agrees.mean() >= MIN_AGREEMENT:
             leads = pc.struct_field(parts, "lead").fill_null("")
             words_before = numbers_of(pc.count_substring_regex(leads, r"\S*\pL\S*"))
             subjects = Values.of_texts(named)
             return subjects.only(words_before <= np.max(words_before[known[agrees]])), subjects
-    return Values.absent(len(messages)), Values.absent(len(messages))
+    return nobody, nobody
 
 
 def _generalize(name: str) -> str:
