@@ -1,6 +1,7 @@
 """Reads the lines in which Raft servers print their own state, as ``tracekit record raft`` does.
 
-lines.py       parses one line
+fields.py      splits lines into columns
+lines.py       parses their values
 lives.py       sorts lines into clusters, and drops those that a crash has undone
 half_steps.py  tells real votes and roles from the leftovers of an unfinished step
 events.py      turns a server's successive states into events

@@ -51,6 +51,8 @@ def _find_wrong_indexes(life: Life) -> Iterator[str]:
             )
 
     for (_, old), (line, new) in pairwise(life.states()):
+        if "snapshot" not in line.functions.lower():
+            continue
         growth = new.log.last_index - old.log.last_index
         is_first_snapshot = 0 == old.log.snapshot_index < new.log.snapshot_index <= old.commit
         if is_first_snapshot and line.handler == "Snapshot" and abs(growth) == 1:
@@ -58,7 +60,7 @@ def _find_wrong_indexes(life: Life) -> Iterator[str]:
                 f"the first snapshot moves the end of the log by one entry, at line {line.number}; "
                 "either Snapshot is off by one, or stateToTrace is wrong about the placeholder"
             )
-        if growth < 0 and not new.log.snapshot_index and "snapshot" in line.functions.lower():
+        if growth < 0 and not new.log.snapshot_index:
             yield (
                 f"the log is compacted at line {line.number}, but its snapshot stays at 0; "
                 "set the snapshot's index and term in stateToTrace"
@@ -124,8 +126,8 @@ def _find_forgotten_vote(life: Life) -> Iterator[str]:
 def _find_forgotten_voters(life: Life) -> Iterator[str]:
     """Some libraries find their voters again as they replay the log, so the loss must last."""
     old = life.previous.configurations[-1:] if life.previous else []
-    new = life.configurations
-    if old and len(set(new)) == 1 and old[0].voters and new[0].voters != old[0].voters:
+    new = life.configurations if old else []
+    if len(set(new)) == 1 and old[0].voters and new[0].voters != old[0].voters:
         start = life.lines[0]
         had = listed([name_of(voter) for voter in old[0].voters])
         has = listed([name_of(voter) for voter in new[0].voters] or ["none"])

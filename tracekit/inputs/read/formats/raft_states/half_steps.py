@@ -74,19 +74,21 @@ class Elections:
             while before and len(steps) > 1 and self._is_unfinished(before, *steps[:2]):
                 del steps[0]
             for position, (line, state) in enumerate(steps):
-                may_be_in_time = vote == NOBODY and self._may_be_in_time(before, state, last)
                 if state.vote not in self._cluster.servers:
                     vote = NOBODY
-                elif may_be_in_time or self._is_real_vote(life, before, line, state, last):
-                    vote = state.vote
-                    self._real_votes.add((line.server, state.term, vote))
+                elif state.vote != vote:
+                    may_be_in_time = vote == NOBODY and self._may_be_in_time(before, state, last)
+                    if may_be_in_time or self._is_real_vote(life, before, line, state, last):
+                        vote = state.vote
+                        self._real_votes.add((line.server, state.term, vote))
 
                 has_campaigned |= position == 0 and state.role == "candidate"
                 is_early = state.role == "candidate" and not has_campaigned and vote != line.server
                 role = "follower" if is_early else state.role
                 if before and before.term < state.term and vote == line.server and role != "leader":
                     role = "candidate"  # It asks for votes, whatever it calls itself.
-                yield line, state._replace(vote=vote, role=role)
+                is_as_printed = vote == state.vote and role == state.role
+                yield line, state if is_as_printed else state._replace(vote=vote, role=role)
                 before = state
 
     def _is_unfinished(self, before: State, first: Step, second: Step) -> bool:

@@ -14,10 +14,11 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from itertools import pairwise
+from itertools import chain, pairwise
+from operator import attrgetter
 
 import numpy as np
 
@@ -100,14 +101,15 @@ class Cluster:
         active = {life.lines[0].server for life in self.lives if len(life.lines) > 1}
         return self.is_one_output and (take_turns or len(active) < 2)
 
-    def moment_of(self, line: Line) -> int:
-        """Returns a number by which the lines of different servers can be compared."""
-        return line.number if self.is_in_line_order else line.time_ns
+    @cached_property
+    def moment_of(self) -> Callable[[Line], int]:
+        """Gives a line a number by which the lines of different servers can be compared."""
+        return attrgetter("number" if self.is_in_line_order else "time_ns")
 
-    def states(self) -> list[tuple[Line, State]]:
-        """Returns the states of all servers, in order."""
-        states = (pair for life in self.lives for pair in life.states())
-        return sorted(states, key=lambda pair: self.moment_of(pair[0]))
+    def states(self) -> Iterator[tuple[Line, State]]:
+        """Yields the states of all servers, in order."""
+        lines = sorted(chain.from_iterable(life.lines for life in self.lives), key=self.moment_of)
+        return ((line, line.state) for line in lines if line.state)
 
     def begin_life(self, line: Line) -> Life:
         """Adds a life with its first line."""

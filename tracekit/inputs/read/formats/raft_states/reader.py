@@ -5,10 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import compress
 from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
@@ -23,15 +25,16 @@ from tracekit.inputs.read.formats.raft_states.doubts import (
     note_losses,
 )
 from tracekit.inputs.read.formats.raft_states.events import Translator, build_trace
+from tracekit.inputs.read.formats.raft_states.fields import MARK
 from tracekit.inputs.read.formats.raft_states.files import as_fragment
-from tracekit.inputs.read.formats.raft_states.lines import MARK, Line, parse_line
+from tracekit.inputs.read.formats.raft_states.lines import Line, parse_lines
 from tracekit.inputs.read.formats.raft_states.lives import (
     Cluster,
     drop_undone_steps,
     find_clusters,
     find_divided_tests,
 )
-from tracekit.trace.columns import matching
+from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.origins.runner_tests import PASSED, RunnerTest, mark_test, merge_tests
 from tracekit.trace.run import ONLY_CHANGES, Run
 from tracekit.trace.trace import TORN, Trace
@@ -42,6 +45,8 @@ EXAMPLE = (
     "commit=2 log=1x5,4x2 in=AppendEntries file=raft.go seq=17"
 )
 LINE_END = r"\blife=\d+ seq=\d+\s*$"
+BATCH = 1 << 14
+"""Lines are split this many at a time, since that copies them several times."""
 BEYOND_THE_LINES = (
     "raft.log-matching",
     "raft.state-machine-safety",
@@ -56,29 +61,29 @@ def can_read(path: Path, head: bytes) -> bool:
     return re.search(rb"tracekit-raft/\d+\s+\w+\s[^\n]*\bseq=\d", head) is not None
 
 
+@collector_paused()
 def read(path: Path) -> list[Trace]:
     """Reads one run for each cluster. Raises TracekitError TK201 if no state line can be read."""
     data = read_text(path)
     texts = lines_by_number(data)
     ledger = Ledger(path.name, NAME, data)
-    with collector_paused():
-        lines = list(_parse_lines(texts, ledger))
-        if not lines:
-            found = next(iter(ledger.counts), first_line(data))
-            raise wrong_format(path, NAME, found, f"lines such as  {EXAMPLE}")
-        account, set_aside = ledger.settle(Clues(by_likeness=False))
-        output = RunnerOutput(texts)
-        tests = output.split_tests(find_divided_tests(lines, output))
-        clusters = find_clusters(lines, tests)
+    lines = list(_parse_lines(texts, ledger))
+    if not lines:
+        found = next(iter(ledger.counts), first_line(data))
+        raise wrong_format(path, NAME, found, f"lines such as  {EXAMPLE}")
+    account, set_aside = ledger.settle(Clues(by_likeness=False))
+    output = RunnerOutput(texts)
+    tests = output.split_tests(find_divided_tests(lines, output))
+    clusters = find_clusters(lines, tests)
 
-        traces = []
-        for cluster in clusters:
-            trace = _build_trace(path, cluster)
-            notes = note_losses(cluster)
-            own_account = replace(account, notes=notes) if notes else account
-            trace = replace(trace, accounts=(own_account,), set_aside=set_aside)
-            test = _find_own_test(cluster, clusters, tests)
-            traces.append(mark_test(trace, test) if test else trace)
+    traces = []
+    for cluster in clusters:
+        trace = _build_trace(path, cluster)
+        notes = note_losses(cluster)
+        own_account = replace(account, notes=notes) if notes else account
+        trace = replace(trace, accounts=(own_account,), set_aside=set_aside)
+        test = _find_own_test(cluster, clusters, tests)
+        traces.append(mark_test(trace, test) if test else trace)
     return traces
 
 
@@ -86,22 +91,20 @@ def _parse_lines(texts: pa.Array, ledger: Ledger) -> Iterator[Line]:
     """Yields the state lines. One that was shipped twice counts once."""
     has_mark = matching(texts, f"{MARK}|{LINE_END}")
     ledger.ignore(np.flatnonzero(~has_mark) + 1)
-    numbers = (np.flatnonzero(has_mark) + 1).tolist()
+    numbers = np.flatnonzero(has_mark) + 1
     torn_number = 0 if ledger.data.endswith(b"\n") else len(texts)
-    used = []
-    previous = b""
-    for number, raw in zip(
-        numbers, texts.filter(has_mark).view(pa.large_binary()).to_pylist(), strict=True
-    ):
-        text = raw.decode(errors="replace")
-        try:
-            if raw != previous:
-                yield parse_line(number, text)
-            used.append(number)
-        except ValueError as error:
-            ledger.add(number, TORN if number == torn_number else str(error), text)
-        previous = raw
-    ledger.use(used)
+    previous = pa.array([""], texts.type)
+    for start in range(0, len(numbers), BATCH):
+        batch = numbers[start : start + BATCH]
+        marked = texts.take(batch - 1)
+        is_new = numbers_of(pc.not_equal(marked, pa.concat_arrays([previous, marked[:-1]])))
+        previous = marked[-1:]
+        lines, errors = parse_lines(batch, marked)
+        is_damaged = is_new & (errors != "")
+        for number, error in zip(batch[is_damaged].tolist(), errors[is_damaged], strict=True):
+            ledger.add(number, TORN if number == torn_number else error, texts[number - 1].as_py())
+        ledger.use(batch[~is_damaged])
+        yield from compress(lines, is_new & ~is_damaged)
 
 
 def _build_trace(path: Path, cluster: Cluster) -> Trace:
