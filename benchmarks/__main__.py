@@ -16,6 +16,8 @@ must exit with 0 if the history is valid and with 1 if not:
     VERISTRONG   github.com/CzxingcHen/VeriStrong, for snapshot isolation
     GO_ELLE      a program with pkg/elle of github.com/pingcap/tipocket, for strict serializability
 
+A peer is stopped once it exceeds 30 s or 4 GB, and its line says so.
+
 Other lines are compared with the same run from Parquet, with a later run, with a like input, or
 with the unavoidable work of reading the columns, extracting the fields, parsing the JSON or
 importing the libraries. If SCALE holds a factor, such as 0.1, every line is instead compared with
@@ -37,10 +39,11 @@ from importlib.metadata import version
 from pathlib import Path
 
 from benchmarks.everyday import SERVICE_LINES
-from benchmarks.measure import Cost, medians, ratios, run
+from benchmarks.measure import Cost, Limit, medians, ratios, run
 
 ROOT = Path(__file__).parents[1]
 PAIRS = 3
+PEER_LIMIT = Limit(wall_s=30, megabytes=4000)
 PYTHON = [sys.executable, "-c"]
 READ_COLUMNS = (
     "import sys, pyarrow.parquet as parquet\nfor batch in "
@@ -289,16 +292,17 @@ def compare(line: Line, folder: Path) -> str:
     ours: list[Cost] = []
     theirs: list[Cost] = []
     problem = "" if other else "is not set"
+    limit = PEER_LIMIT if name in PEERS else None
     try:
         run(command, folder, line.exit_code)  # fills the caches
     except ChildProcessError as error:
         return f"{line.work:<33} tracekit {error}"
     for _ in range(PAIRS):
         ours.append(run(command, folder, line.exit_code, first_run=line.other == LATER_RUN))
+        if problem:
+            continue
         try:
-            theirs += (
-                [] if problem else [run(other, folder, exit_code, line.other == LATER_RUN != name)]
-            )
+            theirs.append(run(other, folder, exit_code, line.other == LATER_RUN != name, limit))
         except ChildProcessError as error:
             problem = str(error)
     return (

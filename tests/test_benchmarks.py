@@ -3,13 +3,14 @@ tracekit and its peers.
 """
 
 import shlex
+import sys
 
 import pyarrow.parquet as pq
 import pytest
 
 from benchmarks import against, large, raft, timeouts
 from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, compare
-from benchmarks.measure import Cost
+from benchmarks.measure import Cost, Limit
 from benchmarks.recordings import RECORDINGS, record
 from benchmarks.workloads import WORKLOADS
 from benchmarks.workloads.timeouts import RegisterTest
@@ -114,6 +115,21 @@ def test_a_benchmark_line_shows_the_result_of_a_peer(tmp_path, monkeypatch, peer
     ours, theirs = compare(
         Line("registers", "register-1.parquet", LINEAR, "PORCUPINE"), tmp_path
     ).split("PORCUPINE")
+    assert " MB" in ours and shown in theirs
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("limit", "shown"),
+    [(Limit(0.2, 4000), "stopped at 0.2 s"), (Limit(3600, 50), "stopped at 50 MB")],
+)
+def test_a_peer_that_exceeds_its_limit_is_stopped(tmp_path, monkeypatch, limit, shown):
+    never_ends = "import time; held = b'x' * 10**8; time.sleep(3600)"
+    small("small.edn", tmp_path, 10)
+    monkeypatch.setenv("PORCUPINE", shlex.join([sys.executable, "-c", never_ends]))
+    monkeypatch.setattr("benchmarks.__main__.PAIRS", 1)
+    monkeypatch.setattr("benchmarks.__main__.PEER_LIMIT", limit)
+    ours, theirs = compare(Line("small", "small.edn", "", "PORCUPINE"), tmp_path).split("PORCUPINE")
     assert " MB" in ours and shown in theirs
 
 
