@@ -32,6 +32,7 @@ import os
 import platform
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from dataclasses import dataclass
@@ -101,6 +102,7 @@ class Line:
     like: for `LIKE`, the other recording and its options.
     is_unknown: whether the recording gets no verdict.
     program: Python code to run in place of the command line.
+    server: the program that must be installed to make the recording.
     """
 
     work: str
@@ -110,6 +112,7 @@ class Line:
     like: tuple[str, str] = ("", "")
     is_unknown: bool = False
     program: str = ""
+    server: str = ""
 
     @property
     def exit_code(self) -> int:
@@ -117,6 +120,13 @@ class Line:
         if self.is_unknown:
             return 3
         return int("-broken" in self.recording or self.recording == SAMPLE)
+
+    @property
+    def skip_notice(self) -> str:
+        """What is shown in place of figures if the line's server is missing, or else nothing."""
+        if self.server and not shutil.which(self.server):
+            return f"skipped, because {self.server} is not installed"
+        return ""
 
 
 LINEAR = "--check consistency.linearizable"
@@ -149,6 +159,11 @@ LINES = (
     Line("timeouts, 2k", "timeouts.edn", "", "PORCUPINE"),
     Line("timeouts, 2k, a violation", "timeouts-broken.edn", "", "libraries"),
     Line("timeouts and hot keys, 20k", "timeouts-hot-keys.edn", "", "PORCUPINE"),
+    Line("30 clients: cas, 2k", "timeouts-cas.edn", "", "PORCUPINE"),
+    Line("30 clients: cas, a wiped key", "timeouts-cas-broken.edn", "", "PORCUPINE"),
+    Line("30 clients: unique values, 20k", "timeouts-unique.edn", "", "PORCUPINE"),
+    Line("30 clients: unique, a wiped key", "timeouts-unique-broken.edn", "", "PORCUPINE"),
+    Line("30 clients: real etcd, faults", "etcd-faults.edn", "", "PORCUPINE", server="etcd"),
     Line("JSON documents, 20k", "documents.jsonl", "", "orjson"),
     Line("small history", "small.edn", "", "PORCUPINE"),
     Line("small histories, 1000 files", "small-histories", "", "PORCUPINE"),
@@ -159,6 +174,7 @@ LINES = (
     Line("causal store, 1000, a violation", "causal-1000-broken.parquet", CAUSAL, "columns"),
     Line("causal check, linearizable store", "atomic-1000.parquet", CAUSAL, "columns"),
     Line("txn read committed", "transactions-20.plume", "--expect read-committed", "AWDIT_RC"),
+    Line("txn causal, 20 sessions", "transactions-20.plume", "--expect causal", "AWDIT_CC"),
     Line("txn causal, 1000 sessions", "transactions-1000.parquet", "--expect causal", "columns"),
     Line("txn causal, 1000, one step each", "causal-1000.plume", "--expect causal", "libraries"),
     Line("txn serializable, 8M steps", "serializable-1M.parquet", SERIALIZABLE, "columns"),
@@ -287,6 +303,8 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
 
 def compare(line: Line, folder: Path) -> str:
     """Measures one line of the table, and formats it."""
+    if line.skip_notice:
+        return f"{line.work:<33} {line.skip_notice}"
     command = own_command(line, recording(line.recording, folder))
     name, other, exit_code = other_command(line, folder)
     ours: list[Cost] = []

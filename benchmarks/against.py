@@ -67,6 +67,8 @@ def lowest_costs(run_now: Callable[[], Cost], run_before: Callable[[], Cost]) ->
 
 def compare(line: Line, other: Path, folder: Path, scale: str) -> tuple[str, bool]:
     """Returns a line's figures, and whether it got worse."""
+    if line.skip_notice:
+        return line.skip_notice, False
     is_small = line.recording.startswith(NEVER_SCALED)
     try:
         path = recording(line.recording, folder, "" if is_small else scale)

@@ -1,7 +1,8 @@
 """Writes the recordings of the benchmarks: ``python -m benchmarks.recordings NAME FOLDER [SCALE]``.
 
-They are seeded, and written as a third party would write them. A name is one of `RECORDINGS`, or a
-workload and a format, such as ``register-1000.edn``. SCALE multiplies the size.
+They are seeded, and written as a third party would write them. Only ``etcd-faults.edn`` comes from
+real servers, and differs each time. A name is one of `RECORDINGS`, or a workload and a format, such
+as ``register-1000.edn``. SCALE multiplies the size.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import numpy as np
@@ -168,6 +170,20 @@ def simulated(path: Path, n: int) -> None:
     subprocess.run([sys.executable, "-m", "tracekit", *run], check=True, stdout=subprocess.DEVNULL)
 
 
+def etcd_under_faults(path: Path, milliseconds: int) -> None:
+    """Records 30 clients that share one key of three real etcd members, as Jepsen's history."""
+    cluster = ["--start", "3", "--faults", "kill,partition,pause", "--seed", "1"]
+    clients = ["--workload", "cas", "--clients", "30", "--keys", "1"]
+    with TemporaryDirectory() as folder:
+        trace = f"{folder}/history.parquet"
+        for arguments in (
+            ["record", "etcd", *cluster, *clients, "--duration", f"{milliseconds}ms", "-o", trace],
+            ["convert", trace, "-o", str(path)],
+        ):
+            command = [sys.executable, "-m", "tracekit", *arguments]
+            subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+
+
 def lines(path: Path, n: int, make: Callable[[int], Iterator[str]]) -> None:
     """Writes a text log."""
     with path.open("w") as file:
@@ -300,11 +316,18 @@ def documents(path: Path, n: int) -> None:
 
 
 MILLION = 1_000_000
+CONTENDED = partial(register_test, clients=30)
+CONTENDED_UNIQUE = partial(register_test, clients=30, timeouts=0.02, unique_values=True)
 
 RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
     "timeouts.edn": (register_test, 2000),
     "timeouts-broken.edn": (partial(register_test, bug="wiped-key"), 2000),
     "timeouts-hot-keys.edn": (partial(register_test, clients=30, keys=100, timeouts=0.02), 20_000),
+    "timeouts-cas.edn": (CONTENDED, 2000),
+    "timeouts-cas-broken.edn": (partial(CONTENDED, bug="wiped-key"), 2000),
+    "timeouts-unique.edn": (CONTENDED_UNIQUE, 20_000),
+    "timeouts-unique-broken.edn": (partial(CONTENDED_UNIQUE, bug="wiped-key"), 20_000),
+    "etcd-faults.edn": (etcd_under_faults, 30_000),
     "service.log": (everyday.service_log, 10 * MILLION),
     "service-50MB.log": (everyday.service_log, 50 * MILLION),
     "orders-broken.log": (everyday.log_of_orders, 100_000),

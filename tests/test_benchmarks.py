@@ -9,7 +9,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from benchmarks import against, large, raft, timeouts
-from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, compare
+from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, choose_lines, compare
 from benchmarks.measure import Cost, Limit
 from benchmarks.recordings import RECORDINGS, record
 from benchmarks.workloads import WORKLOADS
@@ -29,6 +29,7 @@ SIZES = {
     "tests.log": 3,
     "set-broken.jsonl": 200,
     "small-histories": 200,
+    "etcd-faults.edn": 1000,
 }
 """The sizes of the recordings whose unit is not an event or a call, or that are slow to check."""
 
@@ -45,6 +46,8 @@ def small(name, folder, size=SMALL):
     ids=lambda line: line.work,
 )
 def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monkeypatch):
+    if line.skip_notice:
+        pytest.skip(line.skip_notice)
     monkeypatch.chdir(tmp_path)
     size = SIZES.get(line.recording, SMALL)
     path = small(
@@ -53,6 +56,21 @@ def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monke
     with pytest.raises(SystemExit) as ended:
         main(["analyze", str(path), *shlex.split(line.options)])
     assert ended.value.code == line.exit_code
+
+
+def test_a_line_whose_server_is_missing_is_skipped(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    [line] = choose_lines(["real etcd"])
+    notice = "skipped, because etcd is not installed"
+    assert compare(line, tmp_path).endswith(notice)
+    assert against.compare(line, tmp_path, tmp_path, "1") == (notice, False)
+
+
+def test_unique_values_are_written_once_and_never_compared():
+    calls = RegisterTest(calls=200, unique_values=True).simulate()
+    written = [call.new for call in calls if call.function == "write"]
+    assert {call.function for call in calls} == {"read", "write"}
+    assert len(set(written)) == len(written)
 
 
 @pytest.mark.slow

@@ -43,6 +43,7 @@ class RegisterTest:
     pause_ms: how long a client waits between calls, on average.
     bug: one of `BUGS`. It strikes once, and other calls may hide it, so the history can still be
         linearizable.
+    unique_values: clients only read and write, and no value is written twice.
     """
 
     calls: int = 2000
@@ -54,6 +55,7 @@ class RegisterTest:
     pause_ms: float = 10.0
     bug: str = ""
     seed: int = 1
+    unique_values: bool = False
 
     @staticmethod
     def draw(seed: int) -> RegisterTest:
@@ -99,13 +101,14 @@ class RegisterTest:
         """
         weights = list(accumulate((rank + 1) ** -self.skew for rank in range(self.keys)))
         ready = sorted((random.random() * LATENCY_MS, client) for client in range(self.clients))
+        functions = ("read", "write") if self.unique_values else ("read", "write", "cas")
         calls = []
-        for _ in range(self.calls):
+        for number in range(self.calls):
             start, process = heapq.heappop(ready)
-            function = random.choice(("read", "write", "cas"))
+            function = random.choice(functions)
             [key] = random.choices(range(self.keys), cum_weights=weights)
             old = random.randrange(self.values)
-            new = random.randrange(self.values)
+            new = number if self.unique_values else random.randrange(self.values)
             latency = LATENCY_MS * random.lognormvariate(0, 0.6)
             call = Call(
                 process,
