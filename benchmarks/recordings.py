@@ -1,8 +1,8 @@
 """Writes the recordings of the benchmarks: ``python -m benchmarks.recordings NAME FOLDER [SCALE]``.
 
-They are seeded, and written as a third party would write them. Only ``etcd-faults.edn`` comes from
-real servers, and differs each time. A name is one of `RECORDINGS`, or a workload and a format, such
-as ``register-1000.edn``. SCALE multiplies the size.
+They are seeded, and written as a third party would write them. Only ``etcd-*.edn`` come from real
+servers, and differ each time. A name is one of `RECORDINGS`, or a workload and a format, such as
+``register-1000.edn``. SCALE multiplies the size.
 """
 
 from __future__ import annotations
@@ -170,14 +170,14 @@ def simulated(path: Path, n: int) -> None:
     subprocess.run([sys.executable, "-m", "tracekit", *run], check=True, stdout=subprocess.DEVNULL)
 
 
-def etcd_under_faults(path: Path, milliseconds: int) -> None:
-    """Records 30 clients that share one key of three real etcd members, as Jepsen's history."""
+def etcd_under_faults(path: Path, milliseconds: int, clients: int, keys: int) -> None:
+    """Records the clients of three real etcd members, as Jepsen's history."""
     cluster = ["--start", "3", "--faults", "kill,partition,pause", "--seed", "1"]
-    clients = ["--workload", "cas", "--clients", "30", "--keys", "1"]
+    load = ["--workload", "cas", "--clients", str(clients), "--keys", str(keys)]
     with TemporaryDirectory() as folder:
         trace = f"{folder}/history.parquet"
         for arguments in (
-            ["record", "etcd", *cluster, *clients, "--duration", f"{milliseconds}ms", "-o", trace],
+            ["record", "etcd", *cluster, *load, "--duration", f"{milliseconds}ms", "-o", trace],
             ["convert", trace, "-o", str(path)],
         ):
             command = [sys.executable, "-m", "tracekit", *arguments]
@@ -327,7 +327,8 @@ RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
     "timeouts-cas-broken.edn": (partial(CONTENDED, bug="wiped-key"), 2000),
     "timeouts-unique.edn": (CONTENDED_UNIQUE, 20_000),
     "timeouts-unique-broken.edn": (partial(CONTENDED_UNIQUE, bug="wiped-key"), 20_000),
-    "etcd-faults.edn": (etcd_under_faults, 30_000),
+    "etcd-10-clients.edn": (partial(etcd_under_faults, clients=10, keys=5), 30_000),
+    "etcd-30-clients.edn": (partial(etcd_under_faults, clients=30, keys=1), 30_000),
     "service.log": (everyday.service_log, 10 * MILLION),
     "service-50MB.log": (everyday.service_log, 50 * MILLION),
     "orders-broken.log": (everyday.log_of_orders, 100_000),

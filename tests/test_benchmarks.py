@@ -29,7 +29,8 @@ SIZES = {
     "tests.log": 3,
     "set-broken.jsonl": 200,
     "small-histories": 200,
-    "etcd-faults.edn": 1000,
+    "etcd-10-clients.edn": 1000,
+    "etcd-30-clients.edn": 1000,
 }
 """The sizes of the recordings whose unit is not an event or a call, or that are slow to check."""
 
@@ -60,7 +61,7 @@ def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monke
 
 def test_a_line_whose_server_is_missing_is_skipped(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
-    [line] = choose_lines(["real etcd"])
+    line = choose_lines(["real etcd"])[0]
     notice = "skipped, because etcd is not installed"
     assert compare(line, tmp_path).endswith(notice)
     assert against.compare(line, tmp_path, tmp_path, "1") == (notice, False)
