@@ -172,7 +172,7 @@ class Parts:
             has_locks = any(has_word(name, "@lock") for name in (*log.paths, *log.all_labels()))
             wanted = [one for one in self.wanted if has_locks or one.topic != "locks"]
             self.wanted = sorted(wanted, key=lambda one: not one.is_calls)
-        subject, tables, view = Subjects(log).best(self.wanted)
+        subject, tables, view = _find_main_subject(log, self.wanted)
         self.main = Part(subject, tables, layout, view, ~log.present(None))
         self.beside: Part | None = None
         if log.is_table and subject.topic in (CALLS, MESSAGES, "locks"):
@@ -323,6 +323,17 @@ class Parts:
         facts = [line for line in facts if not line.startswith("claims")]
         facts += [f"claims = {inline(list(dict.fromkeys([*claims, DEFAULTS])))}"]
         return lines + _merge([("run", facts)])
+
+
+def _find_main_subject(
+    log: LogColumns, wanted: Sequence[Subject]
+) -> tuple[Subject, Tables, LogColumns]:
+    """Looks at the first shapes of messages, and further only if those have nothing to check."""
+    subjects = Subjects(log)
+    subject, tables, view = subjects.best(wanted)
+    if tables.checkable or all(messages.are_all for messages in subjects.messages.values()):
+        return subject, tables, view
+    return Subjects(log, are_varied=True).best(wanted)
 
 
 def _repeats(part: Part, other: Part) -> bool:

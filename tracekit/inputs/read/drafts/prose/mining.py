@@ -34,21 +34,34 @@ _MASKED_UUID = r"\b(?:0|[a-f]{8})(?:-(?:0|[a-f]{4})){3}-0\b"
 class Messages:
     """One message of each shape in a column, in log order.
 
+    Parameters
+    ----------
     context: the words in the names of the log's columns.
+    are_varied: if there are too many shapes, take the most varied ones instead of the first.
+
+    Attributes
+    ----------
+    are_all: whether no shape is left out.
     """
 
-    def __init__(self, column: Values, context: Collection[str]) -> None:
+    def __init__(
+        self, column: Values, context: Collection[str], *, are_varied: bool = False
+    ) -> None:
         self._context = frozenset(context)
         shapes = _shapes(column.distinct)
         firsts = np.sort(np.unique(shapes.codes, return_index=True)[1])
+        self.are_all = len(firsts) <= MAX_SHAPES
+        if not are_varied:
+            firsts = firsts[:MAX_SHAPES]
         groups = without_names(shapes.take(firsts).texts(), [*context, *SUCCEEDED]).codes
 
         chosen = _most_varied(groups)
         examples = column.distinct.take(firsts[chosen]).to_pylist()
         self.texts = [text.strip().partition("\n")[0][:MAX_LENGTH] for text in examples]
         self._matcher = Matcher(self.texts)
-        _, models, group = np.unique(groups[chosen], return_index=True, return_inverse=True)
+
         # The first message of each group is read for all of them.
+        _, models, group = np.unique(groups[chosen], return_index=True, return_inverse=True)
         self._models = [self.texts[position] for position in models.tolist()]
         self._groups: list[int] = group.tolist()
 

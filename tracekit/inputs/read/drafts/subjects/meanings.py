@@ -103,14 +103,16 @@ def subjects_about(families: Collection[str]) -> list[Subject]:
 
 
 class Subjects:
-    """Reads a log as one subject or another."""
+    """Reads a log as one subject or another. are_varied: see `Messages`."""
 
-    def __init__(self, log: LogColumns) -> None:
+    def __init__(self, log: LogColumns, *, are_varied: bool = False) -> None:
         context = {word for path in log.paths for word in words(path)}
         if looks_like_raft(log.text):
             context.add(BESIDE_RAFT)
         paths = [path for path in log.paths if _is_message(log, path)]
-        self.messages = {path: Messages(log.table.column(path), context) for path in paths}
+        self.messages = {
+            path: Messages(log.table.column(path), context, are_varied=are_varied) for path in paths
+        }
         self.prose = [path for path in paths if _is_prose(log, path)]
         self.log = replace(log, used={*log.used, *self.prose})
         self._matched: dict[tuple[str, *tuple[Template, ...]], tuple[LogTable, list[str]]] = {}
