@@ -21,7 +21,7 @@ from tracekit.cli.text import style, width
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.lines.files import choose_logs, looks_like_log
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.suggestions import BYTES_FOR_OPTIONS, LogShapes
+from tracekit.inputs.recognize.suggestions import LogShapes
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.finding import verdict_block
 from tracekit.report.terminal import NO_VERDICT
@@ -64,7 +64,7 @@ class UncheckedLogs:
     @cached_property
     def advice(self) -> str:
         """How to get a verdict."""
-        shapes = LogShapes(choose_logs(self.paths), BYTES_FOR_OPTIONS)
+        shapes = LogShapes(choose_logs(self.paths), for_options=True)
         advice = self._suggest_lines(shapes)
         per = "" if " --per " in advice else suggest_per(shapes.first_lines(SAMPLED_LINES))
         by_id = per and f"To follow each id through the logs: {shell.quoted('--per', per)}"

@@ -76,7 +76,7 @@ def test_no_word_that_a_reader_asks_for_is_a_name(module):
 def test_a_message_means_the_same_without_its_names(seed):
     texts = draw_messages(seed, 3000)
     nameless = without_names(pa.array(texts)).texts().to_pylist()
-    assert sum(map(str.__ne__, texts, nameless)) > 1000
+    assert sum(map(str.__ne__, texts, nameless)) > 500
 
     readers = {read for one in SUBJECTS for read in (one.read, one.read_label) if read}
     for pair in zip(texts, nameless, strict=True):

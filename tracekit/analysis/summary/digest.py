@@ -39,9 +39,9 @@ class Digest:
 
     Attributes
     ----------
-    groups: for each shape of entries, its `shape`, `count` and `gravity`; the `number` and `text`
-        of its last head; and those of its first head (`first_...`) and of its last root cause
-        (`cause_...`). They are sorted by `number`.
+    groups: for each shape of entries, its `shape`, `count` and `gravity`; the `level`, `number`
+        and `text` of its last head; and the latter two of its first head (`first_...`) and of its
+        last root cause (`cause_...`). They are sorted by `number`.
     ending: the last heads, each with the `ending_shapes` of its entry.
     failed_tests: the line numbers of a tester's FAIL lines.
     goroutines: those of the lines that begin a goroutine's stack.
@@ -80,7 +80,7 @@ def _count_piece(table: LineTable, harmless: Int64) -> Digest:
     first = tally.first
     last = tally.last
 
-    examples = table.take(heads[last])
+    examples = table.take(heads[last]).reuse(shapes=table.shapes.take(heads[last]))
     has_cause = causes[last] >= 0
     cause = pa.array(causes[last], mask=~has_cause)
     cause_shapes = table.shapes.distinct.take(pa.array(codes).take(cause))
@@ -94,6 +94,7 @@ def _count_piece(table: LineTable, harmless: Int64) -> Digest:
             "shape": shapes,
             "count": tally.after,
             "gravity": gravity,
+            "level": examples.levels,
             "number": examples.numbers,
             "text": examples.texts,
             "first_number": table.numbers[heads[first]],

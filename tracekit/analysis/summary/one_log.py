@@ -60,7 +60,7 @@ class CountedLog:
         self.digest = digest
         self.gravity = column(digest.groups, "gravity")
         self.counts = column(digest.groups, "count")
-        self.last_lines = self._lines("")
+        self.last_lines = self._lines("").reuse(levels=column(digest.groups, "level"))
         self._complains = find_complaints(self.last_lines)
         self._first_lines = self._lines("first_")
         self._causes = self._lines("cause_")

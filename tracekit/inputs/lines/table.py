@@ -114,6 +114,11 @@ class LineTable:
         is_first: Bool = self.heads == np.arange(len(self))
         return is_first
 
+    def reuse(self, **columns: Values | Int64) -> LineTable:
+        """Takes columns such as `shapes` that are already known, and returns the table."""
+        vars(self).update(columns)
+        return self
+
     def find_events(self, rows: Int64, numbers: Int64) -> Int64:
         """Returns the first event of each line, or -1.
 

@@ -37,6 +37,8 @@ NAME = r"^[A-Za-z][a-z]{4,}$"
 """Shorter words, and those in other forms, may be read differently from the stand-in."""
 STEM = 4
 """A word that starts with as many letters of a known one may be another form of it."""
+_HAS_STEM = rf"[a-z]{{{STEM}}}(?![?*])"
+"""Matches an expression whose matches all begin with the same stem."""
 _IS_IN_WORD = np.array([byte >= 128 or bool(re.match(r"\w", chr(byte))) for byte in range(256)])
 
 
@@ -87,18 +89,25 @@ def _split(messages: pa.Array) -> tuple[pa.Array, Int64]:
 
 def find_unknown(words: pa.Array, keep: Collection[str] = ()) -> Bool:
     """Returns which words could be names, because tracekit has no meaning for them."""
+    stems, pattern = _known_words()
     lower = pc.ascii_lower(words)
-    is_kept = numbers_of(pc.is_in(lower, value_set=pa.array(list(keep), lower.type)))
-    return matching(words, NAME) & ~matching(lower, _known_words()) & ~is_kept
+    is_known = _are_among(pc.utf8_slice_codeunits(lower, 0, STEM), stems) | matching(lower, pattern)
+    is_unknown: Bool = matching(words, NAME) & ~is_known & ~_are_among(lower, keep)
+    return is_unknown
+
+
+def _are_among(words: pa.Array, others: Collection[str]) -> Bool:
+    return numbers_of(pc.is_in(words, value_set=pa.array(list(others), words.type)))
 
 
 @cache
-def _known_words() -> str:
-    """Returns an expression that matches at least every word of ``words.toml``."""
+def _known_words() -> tuple[set[str], str]:
+    """Returns the stems in ``words.toml``, and an expression for its words that start otherwise."""
     entries = set(_entries(WORDS))
     stems = {run[:STEM] for entry in entries for run in re.findall(f"[a-z]{{{STEM},}}", entry)}
-    patterns = {one for one in entries if not one.isalpha() and not NOT_IN_RE2.search(one)}
-    return f"^(?:{'|'.join(sorted(stems))})|^(?:{'|'.join(sorted(patterns))})$"
+    patterns = (entry for entry in entries if not entry.isalpha() and not NOT_IN_RE2.search(entry))
+    others = sorted(entry for entry in patterns if not re.match(_HAS_STEM, entry))
+    return stems, f"^(?:{'|'.join(others)})$"
 
 
 def _entries(part: Any) -> Iterator[str]:

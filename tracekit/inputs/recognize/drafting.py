@@ -111,9 +111,7 @@ def kinds_of(
     """
     from tracekit.inputs.recognize.kinds_of_logs import Kinds
 
-    # Among several logs, even such a draft helps to decide which are alike.
-    gives_up = must_check and len(logs) == 1
-    return Kinds(logs, partial(draft_of, about=about, must_check=gives_up), known or {})
+    return Kinds(logs, partial(draft_of, about=about, must_check=must_check), known or {})
 
 
 def draft_by_kind(logs: Sequence[Path]) -> Mapping[Path, Draft]:

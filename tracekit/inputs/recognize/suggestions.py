@@ -57,10 +57,13 @@ _JSON_TEXT = re.compile(r'"(?P<key>[^"]+)": ?"(?P<text>[^"]*[^\W\d]{2}[^"]*)"')
 
 
 class LogShapes:
-    """The shapes of the lines in some logs. Only the start of a large log is read."""
+    """The shapes of the lines in some logs. Only the start of a large log is read.
 
-    def __init__(self, logs: Sequence[Path], bytes_per_log: int = MAX_BYTES) -> None:
-        self._bytes_per_log = bytes_per_log
+    for_options: whether only a few common shapes are needed.
+    """
+
+    def __init__(self, logs: Sequence[Path], *, for_options: bool = False) -> None:
+        self._for_options = for_options
         self.logs = logs
         self.lines: list[str] = []
         self._by_file: dict[str, list[str]] = {}
@@ -74,7 +77,7 @@ class LogShapes:
     @cached_property
     def shapes(self) -> list[LineShape]:
         """The shapes, commonest first."""
-        return find_shapes(self.lines)
+        return find_shapes(self.lines, only_common=self._for_options)
 
     def first_lines(self, total: int) -> list[str]:
         """Returns at most this many lines, from the start of each log."""
@@ -85,7 +88,8 @@ class LogShapes:
         if has_log_records(log):
             records = Unwrapped(log)
             log = records.log(records.sources)
-        data, is_all = read_start(log, min(MAX_BYTES // files, self._bytes_per_log))
+        most = BYTES_FOR_OPTIONS if self._for_options else MAX_BYTES
+        data, is_all = read_start(log, min(MAX_BYTES // files, most))
         if not is_all:
             self.is_whole = False
             data = data.rpartition(b"\n")[0] or data
@@ -263,7 +267,7 @@ def suggest_lines(
         first.at = _list_some([path for path in errors if path in files])
         return
     texts = {file: error for file, error in readable.items() if error.code != "TK103"}
-    log_shapes = LogShapes(list(texts), BYTES_FOR_OPTIONS)
+    log_shapes = LogShapes(list(texts), for_options=True)
     if log_shapes.shapes:
         _speak_for_all(texts.values(), log_shapes.summary, log_shapes.as_options(), undrafted)
 

@@ -10,7 +10,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, cached_property
 
 from tracekit.english.lists import word_list
 from tracekit.inputs.parse.times.spellings import TIMES
@@ -75,28 +75,34 @@ class LineShape:
     lines: list[int] = field(default_factory=list)
     words: set[str] = field(default_factory=set)
 
-    @property
+    @cached_property
     def template(self) -> str:
         """A template that matches all of the lines."""
         return _as_template(self.tokens)
 
 
-def find_shapes(lines: Iterable[str]) -> list[LineShape]:
+def find_shapes(lines: Iterable[str], *, only_common: bool = False) -> list[LineShape]:
     """Returns the shapes of the lines that have a word or a value, commonest first.
 
     O(characters).
+
+    only_common: leave out the rarest messages if there are too many to merge their names.
     """
-    shapes: dict[Tokens, LineShape] = {}
-    known: dict[tuple[str, ...], Tokens] = {}
+    examples: dict[tuple[str, ...], str] = {}
+    positions: dict[tuple[str, ...], list[int]] = defaultdict(list)
     for position, line in enumerate(lines):
         message = message_of(line)
         key = (shorten_values(message), *_WORD_WITH_DIGIT.findall(message))
-        if key not in known:
-            known[key] = _tokenize(message)
-        tokens = known[key]
-        if tokens not in shapes:
-            shapes[tokens] = LineShape(tokens)
-        shapes[tokens].lines.append(position)
+        examples.setdefault(key, message)
+        positions[key].append(position)
+
+    commonest_first = sorted(positions, key=lambda key: -len(positions[key]))
+    shapes: dict[Tokens, LineShape] = {}
+    for key in commonest_first[: MAX_SHAPES_TO_MERGE if only_common else None]:
+        tokens = _tokenize(examples[key])
+        shapes.setdefault(tokens, LineShape(tokens)).lines += positions[key]
+    for shape in shapes.values():
+        shape.lines.sort()
     ranked = _rank(shape for shape in shapes.values() if re.search(r"\w|\{\}", shape.template))
     merged = _merge_names(ranked[:MAX_SHAPES_TO_MERGE])
     return _rank([*merged, *ranked[MAX_SHAPES_TO_MERGE:]])
@@ -176,6 +182,8 @@ def _generalize(token: re.Match[str]) -> str:
     text = token[0]
     if text.isalpha():
         return text
+    if text.isdecimal():
+        return VALUE
     if token.lastgroup == "syntax" or not text.isprintable():
         return ANY_TEXT
     if token.lastgroup == "enclosed":

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -34,9 +33,8 @@ class MappingText:
 
         The number is 0 if it is not found.
         """
-        name = f"[\"']?{re.escape(key)}[\"']?"
         for number, line in enumerate(self.lines, 1):
-            if key in line and re.match(rf"\s*{name}\s*=|\s*\[+\s*{name}\s*\]", line):
+            if key in line and _defines(line, key):
                 return number, line.strip()
         return 0, ""
 
@@ -98,3 +96,12 @@ class MappingText:
         if value is not None and (type(value) is not int or not least <= value <= most):
             raise self.invalid(target, value, f"a number from {least} to {most}")
         return value
+
+
+def _defines(line: str, key: str) -> bool:
+    """Whether a line assigns to a key, or begins a table of that name."""
+    is_header = line.lstrip().startswith("[")
+    start = line.lstrip().lstrip("[").lstrip() if is_header else line.lstrip()
+    spellings = (key, f'"{key}"', f"'{key}'")
+    rests = (start.removeprefix(one) for one in spellings if start.startswith(one))
+    return any(rest.lstrip().startswith("]" if is_header else "=") for rest in rests)

@@ -188,7 +188,7 @@ def _fixed_parts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
         return _VARIABLE if part["slot"] is not None or part["any"] else part[0]
 
     words = []
-    fragments = []
+    fragments: list[str] = []
     for chunk in _PART.sub(mark, text).split():
         if _VARIABLE in chunk:
             fragments += filter(None, chunk.split(_VARIABLE))

@@ -20,7 +20,7 @@ from tracekit.english.outcomes import SUCCEEDED
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.names import without_names
 from tracekit.inputs.parse.regex.runs import group_alike
-from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.values import Codes, Values
 from tracekit.inputs.read.drafts.prose.sentences import Reader, Reading, Sentence, tokenize
 from tracekit.inputs.read.language.message_templates import Matcher, Template, compile_template
 
@@ -119,7 +119,7 @@ def _shapes(texts: pa.Array) -> Values:
     return Values.of_texts(masked).take(alike.codes)
 
 
-def _most_varied(groups: Int64) -> Int64:
+def _most_varied(groups: Codes) -> Int64:
     """Chooses up to `MAX_SHAPES` messages: the first of each group, then the second, and so on.
 
     Thus a rare message is kept even if thousands of names come before it.

@@ -115,7 +115,7 @@ class Subjects:
         }
         self.prose = [path for path in paths if _is_prose(log, path)]
         self.log = replace(log, used={*log.used, *self.prose})
-        self._matched: dict[tuple[str, *tuple[Template, ...]], tuple[LogTable, list[str]]] = {}
+        self._matched: dict[tuple[str, tuple[Template, ...]], tuple[LogTable, list[str]]] = {}
 
     def best(self, wanted: Sequence[Subject]) -> tuple[Subject, Tables, LogColumns]:
         """Returns the first subject that the log is about, and its tables.
@@ -187,7 +187,7 @@ class Subjects:
 
         Several subjects often find the same templates.
         """
-        key = (column, *templates)
+        key = column, tuple(templates)
         if key not in self._matched:
             table = self.log.table.copy()
             names = add_templates(table, column, templates)
