@@ -88,6 +88,11 @@ def hot_kernel(function: F) -> F:
     return function
 
 
+def has_started_llvm() -> bool:
+    """Whether some kernel is loaded. Loading another one then costs little."""
+    return bool(_loaded)
+
+
 def kernels(name: str, work: int) -> Kernels:
     """The kernels and constants of a file. They run compiled if the caller's task is large enough.
 

@@ -18,7 +18,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bytes, Int64
 from tracekit.base.threads import parallel_map
 from tracekit.inputs.parse.regex.programs import Program, compile_program
-from tracekit.kernels.engine import Kernels, kernels
+from tracekit.kernels.engine import Kernels, has_started_llvm, kernels
 from tracekit.kernels.text.captures import MATCH, UNDECIDED
 from tracekit.trace.columns import numbers_of
 
@@ -45,7 +45,8 @@ def extract_groups(texts: pa.Array, expression: str, work: int = 0) -> pa.Struct
     work = max(work, texts.nbytes)
     by_re2 = partial(pc.extract_regex, pattern=expression)
     is_plain = isinstance(texts, pa.Array) and texts.type in (pa.string(), pa.large_string())
-    if not is_plain or work < KERNEL_FROM:
+    least = KERNEL_FROM // 4 if has_started_llvm() else KERNEL_FROM
+    if not is_plain or work < least:
         return by_re2(texts)
     kind = by_re2(texts[:0]).type
     program = compile_program(expression)

@@ -80,8 +80,11 @@ class ModelLines:
 
     def are_inside(self, line: str) -> bool:
         """Whether a line holds one of them."""
-        words = self._by_rarest_word.keys() & ["", *line.split()]
-        return any(model in line for word in words for model in self._by_rarest_word[word])
+        for word in {"", *line.split()}:
+            for model in self._by_rarest_word.get(word, ()):
+                if model in line:
+                    return True
+        return False
 
 
 def _vocabulary(message: str) -> frozenset[str]:

@@ -223,8 +223,11 @@ def _draft_from_shipped(logs: dict[Path, bytes]) -> Draft | None:
     """Returns the first mapping that ships with tracekit and fits the logs, if there is one."""
     scattered = [known for known in FORMATS if known.scattered]
     candidates = list(compress(logs, have_phrases(list(logs.values()), scattered)))
+    has_objects = any(b"{" in data for data in logs.values())
     for known in FORMATS:
         if known.scattered and not any(known.can_read(path, logs[path]) for path in candidates):
+            continue
+        if not has_objects and _parse_draft(known.example).layout.kind == "jsonl":
             continue
 
         try:
