@@ -12,6 +12,7 @@ import numpy as np
 from tracekit.kernels.edn.forms import (
     JSON,
     MAX_DEPTH,
+    UNSIGNED,
     Array,
     closer_of,
     is_pair,
@@ -40,7 +41,9 @@ from tracekit.kernels.text.characters import (
     CLOSE_PAREN,
     COLON,
     COMMA,
+    DASH,
     HASH,
+    NINE,
     OPEN_BRACE,
     OPEN_BRACKET,
     OPEN_PAREN,
@@ -58,15 +61,25 @@ VECTOR, SET, KEY_NEXT, VALUE_NEXT = range(4)
 
 
 @kernel
-def gather(text: Array, spans: Array, out: Array, ends_out: Array) -> None:
+def gather(
+    text: Array, words: Array, spans: Array, out: Array, words_out: Array, ends_out: Array
+) -> None:
     """Copies ranges of bytes one after another.
 
+    words, words_out: see `same_bytes`. `out` has eight spare bytes, so whole words can be copied.
     spans: int64, shape (n, 2).
     ends_out: int64: where each one ends.
     """
     o = 0
     for row in range(len(spans)):
-        o = write(text, spans[row, 0], spans[row, 1], out, o)
+        start = spans[row, 0]
+        end = spans[row, 1]
+        if end <= len(words):
+            for k in range(0, end - start, 8):
+                words_out[(o + k) & UNSIGNED] = words[(start + k) & UNSIGNED]
+        else:
+            write(text, start, end, out, o)
+        o += end - start
         ends_out[row] = o
 
 
@@ -294,11 +307,12 @@ def sift(
         number_out[row] = 0
         if start < 0:
             continue
-        is_integer, number = integer_at(text, start, end)
-        if is_integer:
-            which_out[row] = INTEGER
-            number_out[row] = number
-            continue
+        if DASH <= text[start & UNSIGNED] <= NINE:
+            is_integer, number = integer_at(text, start, end)
+            if is_integer:
+                which_out[row] = INTEGER
+                number_out[row] = number
+                continue
 
         slot = slot_of(text, start, end)
         known = latest[slot]
@@ -316,9 +330,9 @@ def sift(
 @kernel
 def slot_of(text: Array, start: int, end: int) -> int:
     """A hash of a value's size, and of the bytes in which short values usually differ."""
-    second = int(text[min(start + 1, end - 1)])
-    middle = int(text[(start + end - 1) >> 1])
-    last_but_one = int(text[max(end - 2, start)])
+    second = int(text[min(start + 1, end - 1) & UNSIGNED])
+    middle = int(text[(start + end - 1) >> 1 & UNSIGNED])
+    last_but_one = int(text[max(end - 2, start) & UNSIGNED])
     mixed = (((end - start) * 37 + second) * 37 + middle) * 37 + last_but_one
     return mixed & (SLOTS - 1)
 

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int8, Int64, concat, factorize
+from tracekit.base.arrays import Bytes, Int8, Int64, concat, factorize
 from tracekit.base.arrow_functions import cast, dictionary_encode, from_integers
 from tracekit.base.threads import parallel_map
 from tracekit.base.words import as_int
@@ -69,7 +69,7 @@ class Source(NamedTuple):
     @property
     def words(self) -> Int64:
         """The eight bytes from each offset on, so that a kernel can compare them at once."""
-        return np.ndarray(max(len(self.data) - 7, 0), np.int64, self.data, strides=(1,))
+        return _as_words(self.data)
 
     def text(self, start: int, end: int) -> str:
         """Decodes a range of bytes."""
@@ -77,10 +77,13 @@ class Source(NamedTuple):
 
     def gather(self, spans: Int64) -> pa.LargeStringArray:
         """Copies the given ranges into an array of strings. O(bytes)."""
-        out = np.empty(int((spans[:, 1] - spans[:, 0]).sum()), np.uint8)
+        size = int((spans[:, 1] - spans[:, 0]).sum())
+        out = np.empty(size + 8, np.uint8)
         ends = np.zeros(len(spans) + 1, np.int64)
-        kernels("edn.values", self.work).gather(self.data, spans, out, ends[1:])
-        return pa.LargeStringArray.from_buffers(len(spans), pa.py_buffer(ends), pa.py_buffer(out))
+        run = kernels("edn.values", self.work)
+        run.gather(self.data, self.words, spans, out, _as_words(out), ends[1:])
+        buffers = pa.py_buffer(ends), pa.py_buffer(out[:size])
+        return pa.LargeStringArray.from_buffers(len(spans), *buffers)
 
     def canonical(self, spans: Int64) -> tuple[Int8, pa.LargeStringArray]:
         """Returns each value's kind, and the JSON of those that are TEXT.
@@ -88,6 +91,10 @@ class Source(NamedTuple):
         See the kernel. O(bytes).
         """
         return write_canonical(self.work, self.data, self.json, spans, self.exact)
+
+
+def _as_words(data: bytes | bytearray | Bytes) -> Int64:
+    return np.ndarray(max(len(data) - 7, 0), np.int64, data, strides=(1,))
 
 
 class Part(NamedTuple):
