@@ -4,7 +4,7 @@ import gc
 import os
 import sys
 
-from tracekit.base.memory import keep_freed, share_one_heap
+from tracekit.base.memory import keep_freed, reuse_freed
 from tracekit.base.workers import allow_forking
 from tracekit.cli.main import main
 
@@ -21,7 +21,7 @@ def run() -> None:
     os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")
     # That allocator also starts a thread, which would make it unsafe to fork.
     os.environ.setdefault("JE_ARROW_MALLOC_CONF", "background_thread:false")
-    share_one_heap()
+    reuse_freed()
     allow_forking()
     if "--follow" in sys.argv:
         keep_freed()  # Getting fresh pages for each window would take a sixth of the time.

@@ -178,7 +178,7 @@ def save_address_space() -> None:
     Raises TracekitError TK114 if not even the libraries fit. Some of them would end the process.
     """
     if _soft_limit("RLIMIT_AS") < sys.maxsize:
-        share_one_heap()
+        _tune_allocator(M_ARENA_MAX, 1)
     for option, name, least in (
         ("-v", "RLIMIT_AS", MINIMUM + RESERVED),
         ("-d", "RLIMIT_DATA", MINIMUM // 2),
@@ -190,9 +190,14 @@ def save_address_space() -> None:
             raise error
 
 
-def share_one_heap() -> None:
-    """From now on, a thread can reuse what another has freed, and reserves nothing for itself."""
+def reuse_freed(kept: int = 64 << 20) -> None:
+    """From now on, all threads share one heap, which keeps this many freed bytes for later arrays.
+
+    Getting fresh pages from the system for each would take a tenth of a large analysis.
+    """
     _tune_allocator(M_ARENA_MAX, 1)
+    _tune_allocator(M_TRIM_THRESHOLD, kept)
+    _tune_allocator(M_MMAP_THRESHOLD, 32 << 20)
 
 
 def keep_freed() -> None:
@@ -202,9 +207,7 @@ def keep_freed() -> None:
     """
     global _keeps_freed
     _keeps_freed = True
-    share_one_heap()
-    _tune_allocator(M_TRIM_THRESHOLD, 1 << 30)
-    _tune_allocator(M_MMAP_THRESHOLD, 32 << 20)
+    reuse_freed(1 << 30)
 
 
 def _tune_allocator(option: int, value: int) -> None:
