@@ -1,96 +1,69 @@
-"""A log is not read again for each of its runs, or drafted in vain."""
+"""What has been read once is not read again, and many sources cost no more than their lines."""
 
-from __future__ import annotations
-
-import hashlib
-import os
-from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
+import numpy as np
 import pytest
 
-from tracekit import read_traces
-from tracekit.cli.main import main
-from tracekit.inputs.assemble import unread_times
-from tracekit.inputs.lines import texts
-from tracekit.inputs.read.drafts import infer
+import tracekit
+from tracekit.base.statements import Assumed
+from tracekit.inputs.open.memory_files import MemoryPath, Origin, with_origin
+from tracekit.inputs.read.drafts import infer, line_shapes
+from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.provenance.guesses import Alternative, Guess
 
-RUNS = 6
-TEMPLATES = ["{process} leads term {term} => leader", "starting test {} => new-run"]
+pytestmark = pytest.mark.slow
 
-
-def count_calls(monkeypatch: pytest.MonkeyPatch, owner: object, name: str) -> list[Any]:
-    calls = []
-    function: Callable[..., Any] = getattr(owner, name)
-
-    def call(*arguments: Any, **options: Any) -> Any:
-        calls.append(arguments)
-        return function(*arguments, **options)
-
-    monkeypatch.setattr(owner, name, call)
-    return calls
+CALLS = ["put x=1 ok", "put x=2 ok", "get x=1 ok"]
 
 
-def analyze(*arguments: object) -> object:
-    with pytest.raises(SystemExit) as raised:
-        main(["analyze", *map(str, arguments)])
-    return raised.value.code
-
-
-def write_runs(folder: Path) -> Path:
-    run = "starting test {}\nn1 leads term 1\nn2 leads term 2\n" + "a heartbeat went out\n" * 1000
-    path = folder / "tests.log"
-    path.write_text("".join(map(run.format, range(RUNS))))
+def write_calls(path, calls):
+    path.write_text("".join(f"10:00:0{k}.000 n1 {call}\n" for k, call in enumerate(calls)))
     return path
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("kept_share", [texts.KEPT_SHARE, 0])
-def test_a_panic_belongs_to_its_run_whether_or_not_the_lines_are_kept(
-    kept_share: float,
-    tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    path = write_runs(tmp_path)
-    panic = "panic: index out of range\n\ngoroutine 1 [running]:\nstarting test 3"
-    path.write_text(path.read_text().replace("starting test 3", panic))
-    monkeypatch.setattr(texts, "KEPT_SHARE", kept_share)
-    analyze(path, "--line", TEMPLATES[0], "--line", TEMPLATES[1])
-    assert capsys.readouterr().out.count("hit a fatal error") == 1
+def test_a_log_is_read_once_with_its_draft(tmp_path, monkeypatch):
+    readings = []
+
+    def count_readings(path, mapping, *arguments):
+        readings.append(mapping.drafted)
+        return read_with(path, mapping, *arguments)
+
+    read_with = infer.read_with
+    monkeypatch.setattr(infer, "read_with", count_readings)
+    monkeypatch.setattr("tracekit.inputs.whole.one_log.read_mapped", None)
+    monkeypatch.setattr("tracekit.inputs.whole.guessed_lines.MAX_BYTES", 0)
+    assert len(tracekit.read_trace(write_calls(tmp_path / "app.log", CALLS))) == len(CALLS)
+    assert sum(readings) == 1
 
 
-@pytest.mark.slow
-def test_the_runs_of_a_log_share_its_lines_and_its_digest(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    path = write_runs(tmp_path)
-    for_times = count_calls(monkeypatch, unread_times, "read_text")
-    for_stalls = count_calls(monkeypatch, texts, "read_pieces")
-    for_digest = count_calls(monkeypatch, hashlib, "file_digest")
-    assert analyze(path, "--line", TEMPLATES[0], "--line", TEMPLATES[1], "--format", "json") == 0
-    assert len(for_times) == len(for_stalls) == len(for_digest) == 1
+def test_a_log_that_has_grown_since_its_draft_is_read_again(tmp_path):
+    log = write_calls(tmp_path / "app.log", CALLS)
+    draft = infer.draft([log])
+    assert len(draft.read(write_calls(log, CALLS * 2))) == 2 * len(CALLS)
 
 
-def test_the_digest_follows_a_change_that_keeps_the_size_and_the_time(tmp_path: Path) -> None:
-    path = write_runs(tmp_path)
-    before = path.stat()
-    for name in ("test 3", "test 9"):
-        path.write_text(path.read_text().replace("test 3", name))
-        os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
-        digests = {trace.digest for trace in read_traces(path, lines=TEMPLATES)}
-        assert digests == {hashlib.sha256(path.read_bytes()).hexdigest()}
+def test_another_reading_is_relocated_for_thousands_of_sources():
+    lines = np.arange(1, 2001)
+    builder = TraceBuilder(["p"])
+    files = []
+    for line in lines:
+        builder.add({"process": "p", "kind": "internal", "source": f"sshd-{line}", "line": 1})
+        origin = Origin("syslog", ["syslog"], np.zeros(1, np.int64), np.array([line]))
+        files.append(MemoryPath.of_file(Path("syslog", f"sshd-{line}"), b"text\n", origin))
+    plain = builder.build()
+    other = Alternative("another reading", "its evidence", "an option", lambda: plain)
+    guess = Guess(Assumed.READER, "this reading", "its evidence", "an option", [other])
+
+    trace = with_origin(replace(plain, inferred=(guess,)), *files)
+    for reading in (trace, trace.inferred[0].alternatives[0].reread()):
+        assert list(map(reading.source, range(len(lines)))) == [f"syslog:{line}" for line in lines]
 
 
-@pytest.mark.slow
-def test_a_draft_that_no_check_can_use_is_written_only_on_request(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    path = tmp_path / "web.log"
-    path.write_text("".join(f"12:00:0{n} INFO web{n % 2} resized image {n}\n" for n in range(9)))
-    written = count_calls(monkeypatch, infer.Writer, "write")
-    assert analyze(path) == 2
-    assert not written
-    analyze(path, "--from", "infer")
-    assert written
+def test_the_common_shapes_leave_out_the_names_that_cannot_be_merged(monkeypatch):
+    monkeypatch.setattr(line_shapes, "MAX_SHAPES_TO_MERGE", 10)
+    lines = [*(f"greeted {letter * 3} warmly" for letter in "ghijklmnopqrs"), *["gone home"] * 2]
+    shapes = line_shapes.find_shapes(lines, only_common=True)
+    assert [shape.template for shape in shapes] == ["greeted {} warmly", "gone home"]
+    assert len(line_shapes.find_shapes(lines)) > len(shapes)

@@ -146,12 +146,15 @@ def _absolute(path: Path) -> str:
     return os.path.abspath(path)  # noqa: PTH100 (Path.absolute keeps "..")
 
 
-def with_origin(trace: Trace, file: Path) -> Trace:
-    """Makes the events and accounts of a trace read from a file point at the original lines."""
-    origin = file.origin if isinstance(file, MemoryPath) else None
-    if origin is None or not len(origin.lines):
+def with_origin(trace: Trace, *files: Path) -> Trace:
+    """Makes the events and accounts of a trace read from some files point at the original lines."""
+    origins: dict[str, Origin] = {}
+    for file in files:
+        if isinstance(file, MemoryPath) and file.origin is not None and len(file.origin.lines):
+            origins.setdefault(file.name, file.origin)
+    if not origins:
         return trace
-    change = partial(_relocate, name=file.name, origin=origin)
+    change = partial(_relocate, origins=origins)
     relocate: Callable[[Trace], Trace] = partial(in_every_reading, change)
     if trace.fragment:
         inner = trace.fragment.relocate or (lambda rebuilt: rebuilt)
@@ -162,34 +165,24 @@ def with_origin(trace: Trace, file: Path) -> Trace:
     return relocate(trace)
 
 
-def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
+def _relocate(trace: Trace, origins: Mapping[str, Origin]) -> Trace:
+    """origins: by the name of the file in memory."""
+
     def original_place(written: str) -> str:
         source, number = parse_place(written)
-        if Path(source).name != name or number is None:
-            return written
-        if not 0 < number <= len(origin.lines):
+        origin = origins.get(Path(source).name)
+        if origin is None or number is None or not 0 < number <= len(origin.lines):
             return written
         row = number - 1
         file = origin.names[origin.files[row]]
         return f"{file}:{origin.lines[row]}"
-
-    columns = dict(trace.columns)
-    source = trace.get("source")
-    line = trace.get("line")
-    if source is not None and source.texts is not None and line is not None and line.texts is None:
-        is_moved = (source.array == source.code(name)) & source.filled & line.filled
-        rows = np.clip(line.array.astype(np.int64) - 1, 0, len(origin.lines) - 1)
-        # The names of the original files are listed after the trace's own sources.
-        codes = np.where(is_moved, len(source.texts) + origin.files[rows], source.array)
-        columns["source"] = coded([*source.texts.to_pylist(), *origin.names], codes)
-        columns["line"] = Column(np.where(is_moved, origin.lines[rows], line.array), line.mask)
 
     accounts = []
     for account in trace.accounts:
         shapes = [replace(shape, place=original_place(shape.place)) for shape in account.shapes]
         templates = [replace(use, place=original_place(use.place)) for use in account.templates]
         located = replace(account, shapes=tuple(shapes), templates=tuple(templates))
-        if account.source == name:
+        if origin := origins.get(account.source):
             unit = origin.unit or account.unit
             notes = (*account.notes, origin.note) if origin.note else account.notes
             located = replace(located, source=origin.title, unit=unit, notes=notes)
@@ -198,9 +191,30 @@ def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
     skipped = [replace(entry, place=original_place(entry.place)) for entry in trace.set_aside.first]
     set_aside = SetAsides(trace.set_aside.counts, tuple(skipped))
 
-    citation = rf"(?<!\S){re.escape(name)}:\d+"
+    citation = rf"(?<!\S)(?:{'|'.join(map(re.escape, origins))}):\d+"
     relocate_citations = partial(re.sub, citation, lambda match: original_place(match[0]))
     inferred = with_evidence(trace.inferred, relocate_citations)
+    columns = {**trace.columns, **_original_columns(trace, origins)}
     return replace(
         trace, columns=columns, accounts=tuple(accounts), set_aside=set_aside, inferred=inferred
     )
+
+
+def _original_columns(trace: Trace, origins: Mapping[str, Origin]) -> dict[str, Column]:
+    """Returns the original `source` and `line` of each event, if it has those columns."""
+    source = trace.get("source")
+    line = trace.get("line")
+    if source is None or source.texts is None or line is None or line.texts is not None:
+        return {}
+    # The names of the original files are listed after the trace's own sources.
+    names = source.texts.to_pylist()
+    codes = source.array.astype(np.int64)
+    lines = line.array.astype(np.int64)
+    has_place = source.filled & line.filled
+    for name, origin in origins.items():
+        moved = np.flatnonzero((source.array == source.code(name)) & has_place)
+        rows = np.clip(lines[moved] - 1, 0, len(origin.lines) - 1)
+        codes[moved] = len(names) + origin.files[rows]
+        lines[moved] = origin.lines[rows]
+        names += origin.names
+    return {"source": coded(names, codes), "line": Column(lines, line.mask)}

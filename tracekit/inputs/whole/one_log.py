@@ -20,6 +20,7 @@ from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
 from tracekit.trace.trace import SkipKind, Trace
 
 if TYPE_CHECKING:
+    from tracekit.inputs.read.drafts.infer import Draft
     from tracekit.inputs.read.language.mapping import MappingFile
 
 MISFITS = ("TK201", "TK204", "TK210")
@@ -36,12 +37,18 @@ def read_log(log: Path, choice: Choice | None) -> list[Trace]:
     head = head_of(log)
     refuse_container(log, head)
     chosen = choose_reader(log, head, choice)
-    draft = chosen.draft_for(log) if isinstance(chosen, ByDraft) else None
-    if draft and not draft.mapping.tests:
-        return _with_tests([draft.read(log)], log)
+    if isinstance(chosen, ByDraft) and (draft := chosen.draft_for(log)):
+        return read_drafted(log, draft)
     if mapping := mapping_for(log, chosen):
         return read_mapped(log, mapping)
     return read_known(log, format_named(chosen.name))
+
+
+def read_drafted(log: Path, draft: Draft) -> list[Trace]:
+    """Like `read_mapped`, but does not repeat the reading by which the draft was tried."""
+    if log not in draft.trials or draft.mapping.tests:
+        return read_mapped(log, draft.mapping)
+    return _with_tests([draft.read(log)], log)
 
 
 def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:

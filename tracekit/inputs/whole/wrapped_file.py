@@ -37,6 +37,7 @@ from tracekit.inputs.recognize.detection import own_reader, recognise
 from tracekit.inputs.recognize.drafting import draft_by_kind, unknown_sources
 from tracekit.inputs.whole.one_log import (
     MISFITS,
+    read_drafted,
     read_known,
     read_log,
     read_mapped,
@@ -104,7 +105,8 @@ def _by_content(unwrapped: Unwrapped, choice: Choice | None) -> list[Trace]:
         unknown = [source for source in unknown if source not in servers]
         for draft, sources in by_draft.items():
             if draft is not None and (draft.checkable or not traces):
-                traces += _mapped(unwrapped, sources, draft.mapping, with_times=True)
+                read = partial(read_drafted, draft=draft)
+                traces += _mapped(unwrapped, sources, draft.mapping, with_times=True, read=read)
                 unknown = [source for source in unknown if source not in sources]
     if traces and servers:
         traces[0] = _with_unread(traces[0], unwrapped, servers, Clues(dismissed=("...",)))
@@ -223,9 +225,13 @@ def _names_files(mapping: MappingFile) -> bool:
 
 
 def _mapped(
-    unwrapped: Unwrapped, sources: Sequence[str], mapping: MappingFile, with_times: bool
+    unwrapped: Unwrapped,
+    sources: Sequence[str],
+    mapping: MappingFile,
+    with_times: bool,
+    read: Read | None = None,
 ) -> list[Trace]:
-    read = partial(read_mapped, mapping=mapping)
+    read = read or partial(read_mapped, mapping=mapping)
     if _names_files(mapping):
         return _each(
             unwrapped, sources, read, with_times, Clues(by_words=True, dismissed=mapping.harmless)
@@ -304,9 +310,7 @@ def _join(parts: list[Trace], unwrapped: Unwrapped, logs: Mapping[str, Path]) ->
     has_lines_only = all(has_line_order(part) and "time_ns" not in part for part in parts)
     if len(parts) > 1:
         parts = [in_every_reading(without_line_order, part) for part in parts]
-    run = join(align(merge_traced(parts)))
-    for log in logs.values():
-        run = with_origin(run, log)
+    run = with_origin(join(align(merge_traced(parts))), *logs.values())
     if not ordering_clock(run) and (has_lines_only or needs_real_time(run)):
         run = in_every_reading(partial(_in_line_order, unwrapped=unwrapped), run)
     return replace(run, path=str(unwrapped.path))
@@ -323,13 +327,13 @@ def _in_line_order(trace: Trace, unwrapped: Unwrapped) -> Trace:
 
 def _with_unread(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str], clues: Clues) -> Trace:
     """Accounts for the lines of sources that gave no event."""
+    unread: list[Account] = []
     for source in sources:
         log = unwrapped.log([source])
         account, _ = Ledger(log.name, UNREAD, log.read_bytes()).settle(clues, trace)
         only_account = replace(trace, columns={}, inferred=(), accounts=(account,))
-        unread = with_origin(only_account, log).accounts
-        trace = in_every_reading(partial(_add_accounts, accounts=unread), trace)
-    return trace
+        unread += with_origin(only_account, log).accounts
+    return in_every_reading(partial(_add_accounts, accounts=unread), trace) if unread else trace
 
 
 def _add_accounts(trace: Trace, accounts: Sequence[Account]) -> Trace:
