@@ -1,1 +1,1 @@
-"""Guesses what a log's sentences mean. Start with `sentences.py`."""
+"""Guesses what a log's sentences mean. Start with `sentences.py`, then `mining.py`."""
