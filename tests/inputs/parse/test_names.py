@@ -129,3 +129,13 @@ def test_a_violation_is_found_among_thousands_of_names(tmp_path, position, event
     stamps = (f"2026-04-02T00:{k // 600:02}:{k % 600 / 10:06.3f}Z" for k in range(len(texts)))
     log.write_text("".join(map("{} INFO {}\n".format, stamps, texts)))
     assert [one.check for one in tracekit.analyze(log).checks if one.violations][:1] == [check]
+
+
+@pytest.mark.slow
+def test_correct_elections_after_thousands_of_names_hold(tmp_path):
+    draw = random.Random(0)
+    texts = [f"node0 greeted {''.join(draw.choices(ascii_lowercase, k=7))}" for _ in range(9000)]
+    texts += ["node1 became leader in term 4", "node2 became leader in term 5"]
+    log = tmp_path / "app.log"
+    log.write_text("".join(f"{1775088000 + k} INFO {text}\n" for k, text in enumerate(texts)))
+    assert tracekit.analyze(log).verdict.value == "holds"

@@ -87,7 +87,7 @@ def mask(texts: pa.Array) -> Values:
     return shapes.take(alike.codes)
 
 
-def mask_with_names(texts: pa.Array) -> Values:
+def mask_names_too(texts: pa.Array) -> Values:
     """Like `mask`, but masks names too. Use it where only the meaning of the words matters."""
     shapes = mask(texts)
     return without_names(shapes.distinct).take(shapes.codes)

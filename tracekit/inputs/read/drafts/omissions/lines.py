@@ -18,7 +18,7 @@ from tracekit.base.arrays import Bool, concat
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.parse.numbers import without_separators
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.accounts.leftovers import mask, mask_with_names, signs_in
+from tracekit.inputs.read.accounts.leftovers import mask, mask_names_too, signs_in
 from tracekit.inputs.read.accounts.naming import CLOCKS, labels_of, naming
 from tracekit.inputs.read.drafts.echoes import REQUEST_ID, is_client, request_ids
 from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named, listed, words
@@ -194,7 +194,7 @@ class Omissions:
         for path in self.log.paths:
             column = self.log.table.column(path)
             if column.is_text and path not in writers and not is_named(path, "level"):
-                shapes = mask_with_names(column.texts().fill_null("").filter(rows[: len(saying)]))
+                shapes = mask_names_too(column.texts().fill_null("").filter(rows[: len(saying)]))
                 chosen = [shape for shape in shapes.labels[:MAX_SHAPES] if has_word(shape, spec)]
                 saying = saying | shapes.spread(rows[: len(saying)]).among(chosen)
         return self._padded(saying)
@@ -281,7 +281,7 @@ class Omissions:
 
     def _signs(self, rows: Bool, wanted: Collection[str] = SIGNS) -> Iterator[tuple[str, Bool]]:
         """Judges the whole text of each shape, with the labels of its fields."""
-        shapes = mask_with_names(self.texts.filter(rows)).spread(rows)
+        shapes = mask_names_too(self.texts.filter(rows)).spread(rows)
         signs = [signs_in(shape) for shape in shapes.labels[:MAX_SHAPES]]
         for field in wanted:
             with_sign = shapes.among(
