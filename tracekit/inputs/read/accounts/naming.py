@@ -44,10 +44,12 @@ def labels_of(role: str, shortest: int = 0) -> str:
     return rf"(?i)(?:^|[^\w.-])(?:{'|'.join(names)})"
 
 
-_LAMPORT_VALUE = rf"{CLOCK_SUFFIX}{_LINK}\d+(?:[,;)\]}}]|\s*$| [^mnµus]|\.\s)"
+_LAMPORT_VALUE = rf"{CLOCK_SUFFIX}{_LINK}\d+(?:[;)\]}}]|,(?:\D|$)|\s*$| [^mnµus]|\.\s)"
+_IN_BRACKETS = r"""[\[({<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]"""
+_WITHOUT_BRACKETS = r"\d+[,|]\d"
 CLOCKS = {
     "lamport": labels_of("lamport") + _LAMPORT_VALUE,
-    "vclock": rf"""{labels_of("vclock")}{_LINK}[\[({{<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]""",
+    "vclock": rf"{labels_of('vclock')}{_LINK}(?:{_IN_BRACKETS}|{_WITHOUT_BRACKETS})",
 }
 """By field, an RE2 expression for a label with such a clock's value."""
 SPELLED_OUT = 4

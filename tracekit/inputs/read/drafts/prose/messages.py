@@ -84,12 +84,21 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
                     label = "time"
             elif token.words and not token.says(r"@fillers @speaker value \w"):
                 label = ""
+        elif label == "lamport" and (_are_joined(s, k) or _are_joined(s, k - 2)):
+            continue  # In "clock 3,1", neither number is a Lamport timestamp.
         elif k not in taken:
             name = (label or "number") if token.text.isdecimal() else "word"
             name = "list" if re.fullmatch(CLOCK, token.text) else name
             counts[name] += 1
             slots[f"{name}{counts[name]}"] = k
     return reading.with_slots(slots)
+
+
+def _are_joined(s: Sentence, position: int) -> bool:
+    """Whether a number and the next one have only a comma or a bar between them."""
+    number, mark, following = (s.at(position + k) for k in range(3))
+    are_numbers = number.text.isdecimal() and following.text.isdecimal()
+    return are_numbers and mark.text in (",", "|") and not (mark.gap or following.gap)
 
 
 def message(s: Sentence) -> Reading | None:
