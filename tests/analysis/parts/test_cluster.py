@@ -6,6 +6,7 @@ import sys
 import time
 from pathlib import Path
 
+import dask
 import pyarrow.fs
 import pyarrow.parquet as pq
 import pytest
@@ -53,6 +54,7 @@ def cluster(s3):
     """Two worker processes, which are started again if they die, and which know the S3 server."""
     options = {"dashboard": False, "dashboard_address": "127.0.0.1:0", "allowed_failures": 10}
     with (
+        dask.config.set(engine.WAIT_FOR_RESTARTS),
         LocalCluster(
             n_workers=2,
             threads_per_worker=1,
@@ -121,6 +123,24 @@ def test_a_worker_that_is_killed_in_each_round_costs_only_time(
     )
     assert (code, findings(run)) == (1, local), errors
     assert len(killed) >= 4 and all(marker.exists() for marker in killed) and not scratch_files(s3)
+
+
+def test_a_local_worker_may_take_long_to_restart():
+    marker = Path("died").resolve()
+
+    def dies_once():
+        if not marker.exists():
+            marker.touch()
+            os.kill(os.getpid(), signal.SIGKILL)
+        return "done"
+
+    # No restart is this quick, so it stands for one that misses Dask's usual 15 s.
+    with (
+        dask.config.set({"distributed.deploy.lost-worker-timeout": "1ms"}),
+        engine.dask_engine("dask:1", 2 << 30, is_asked=False) as local,
+    ):
+        assert list(local.starmap(dies_once, [()])) == ["done"]
+    assert marker.exists()
 
 
 def test_a_result_may_take_long_to_arrive(cluster):

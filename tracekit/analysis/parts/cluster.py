@@ -36,6 +36,9 @@ USABLE = 0.7
 # The memory of the client with its scheduler, and what Dask adds to each worker.
 CLIENT = 250_000_000
 WORKER = 80_000_000
+WAIT_FOR_RESTARTS = {"distributed.deploy.lost-worker-timeout": "365 days"}
+"""By default, a local cluster drops a worker for good if it is down 15 s after it died. That would
+hit a worker that restarts slowly, and one that has come back and then died again."""
 
 
 @immutable
@@ -193,18 +196,25 @@ def _share(memory: int, workers: int, at: str) -> int:
     return each
 
 
-def _local(workers: int) -> Any:
+@contextmanager
+def _local(workers: int) -> Iterator[Any]:
+    """Runs a cluster on this machine, which restarts each worker that dies."""
+    import dask
     from distributed import LocalCluster
 
-    return LocalCluster(
-        n_workers=workers,
-        threads_per_worker=1,
-        memory_limit=0,
-        host="127.0.0.1",
-        silence_logs=logging.CRITICAL,
-        dashboard_address=None,
-        scheduler_kwargs={"dashboard": False, "dashboard_address": "127.0.0.1:0"},
-    )
+    with (
+        dask.config.set(WAIT_FOR_RESTARTS),
+        LocalCluster(
+            n_workers=workers,
+            threads_per_worker=1,
+            memory_limit=0,
+            host="127.0.0.1",
+            silence_logs=logging.CRITICAL,
+            dashboard_address=None,
+            scheduler_kwargs={"dashboard": False, "dashboard_address": "127.0.0.1:0"},
+        ) as cluster,
+    ):
+        yield cluster
 
 
 def _local_worker(memory: int) -> Any:
