@@ -157,13 +157,15 @@ _ENTRY = re.compile(
 def parse_clock(value: Any) -> list[int] | dict[str, int]:
     """Parses a list or an object of counts, also in the forms that programs print.
 
-    Examples are ``(1, 0)``, ``1|0``, ``{P1: 1}`` and ``map[a:1 b:0]``.
+    Examples are ``(1, 0)``, ``1|0``, ``{P1: 1}``, ``map[a:1 b:0]`` and ``["a:1", "b:0"]``.
 
     A missing member counts as 0. Raises ValueError or TypeError for anything else.
     """
     if isinstance(value, str) and value.startswith(("[", "{")):
         with suppress(ValueError, RecursionError):
             value = json.loads(value)
+    if isinstance(value, list) and value and isinstance(value[0], str) and ":" in value[0]:
+        value = " ".join(str(entry) for entry in value if entry is not None)
     if isinstance(value, str):
         text = re.sub(r"^\w+(?=[(\[{])", "", value.strip().replace('\\"', '"'))
         entries = {"".join(name): number for *name, number in _ENTRY.findall(text)}

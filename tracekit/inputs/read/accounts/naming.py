@@ -44,12 +44,13 @@ def labels_of(role: str, shortest: int = 0) -> str:
     return rf"(?i)(?:^|[^\w.-])(?:{'|'.join(names)})"
 
 
-_LAMPORT_VALUE = rf"{CLOCK_SUFFIX}{_LINK}\d+(?:[;)\]}}]|,(?:\D|$)|\s*$| [^mnµus]|\.\s)"
+_LAMPORT_VALUE = rf"{CLOCK_SUFFIX}{_LINK}\d+(?:[,;|)\]}}]|\s*$| [^mnµus]|\.\s)"
 _IN_BRACKETS = r"""[\[({<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]"""
-_WITHOUT_BRACKETS = r"\d+[,|]\d"
+_TWO_NUMBERS = r"\S*\d(?:[^\w\s]\S*|\W+)\d"
+_CALLED_VECTOR = rf"(?i)\b(?:{'|'.join(word_list('vector'))}){CLOCK_SUFFIX}{_LINK}{_TWO_NUMBERS}"
 CLOCKS = {
     "lamport": labels_of("lamport") + _LAMPORT_VALUE,
-    "vclock": rf"{labels_of('vclock')}{_LINK}(?:{_IN_BRACKETS}|{_WITHOUT_BRACKETS})",
+    "vclock": rf"{labels_of('vclock')}{_LINK}{_IN_BRACKETS}|{_CALLED_VECTOR}",
 }
 """By field, an RE2 expression for a label with such a clock's value."""
 SPELLED_OUT = 4

@@ -20,7 +20,7 @@ from tracekit.inputs.read.drafts.doubts import with_doubts, with_questions
 from tracekit.inputs.read.drafts.guesses import has_word
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Tables, inline
 from tracekit.inputs.read.drafts.subjects import calls
-from tracekit.inputs.read.drafts.subjects.clocks import labels_lamport, may_have_clocks
+from tracekit.inputs.read.drafts.subjects.clocks import labels_lamport
 from tracekit.inputs.read.drafts.subjects.meanings import (
     CALLS,
     MESSAGES,
@@ -262,8 +262,6 @@ class Parts:
                 yield part
 
     def _draft(self, subject: Subject, drafter: Subjects, rows: Bool) -> Part | None:
-        if subject.is_messages and not may_have_clocks(drafter.log):
-            return None
         parts = (
             Part(subject, tables, self.layout, view, rows)
             for tables, view in drafter.readings(subject)

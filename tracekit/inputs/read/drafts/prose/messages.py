@@ -14,6 +14,8 @@ from tracekit.inputs.read.drafts.guesses import CLOCK
 from tracekit.inputs.read.drafts.prose.sentences import ARROW, BESIDE_RAFT, Reading, Sentence, first
 
 ARROWS = f"{ARROW}|<-+|←"
+COMPONENT = "component"
+"""Names the slots of numbers that are labelled as a vector clock, as in ``vc=2,0``."""
 
 
 def _transmission(s: Sentence) -> tuple[str, int] | None:
@@ -77,6 +79,8 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
             is_abbreviation = len(token.text) < SPELLED_OUT and token.says("@lamport @vclock")
             if is_abbreviation and BESIDE_RAFT in s.context:
                 label = ""
+            elif token.says("@vector") or _ends_vector_label(s, k):
+                label = COMPONENT
             elif token.says("@lamport @vclock @time"):
                 if token.says("@lamport @vclock") or s.at(k - 1).says("@lamport"):
                     label = "lamport"
@@ -84,8 +88,6 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
                     label = "time"
             elif token.words and not token.says(r"@fillers @speaker value \w"):
                 label = ""
-        elif label == "lamport" and (_are_joined(s, k) or _are_joined(s, k - 2)):
-            continue  # In "clock 3,1", neither number is a Lamport timestamp.
         elif k not in taken:
             name = (label or "number") if token.text.isdecimal() else "word"
             name = "list" if re.fullmatch(CLOCK, token.text) else name
@@ -94,11 +96,9 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
     return reading.with_slots(slots)
 
 
-def _are_joined(s: Sentence, position: int) -> bool:
-    """Whether a number and the next one have only a comma or a bar between them."""
-    number, mark, following = (s.at(position + k) for k in range(3))
-    are_numbers = number.text.isdecimal() and following.text.isdecimal()
-    return are_numbers and mark.text in (",", "|") and not (mark.gap or following.gap)
+def _ends_vector_label(s: Sentence, position: int) -> bool:
+    """Whether a token is the second word of a label such as ``vector clock``."""
+    return s.at(position - 1).says("@vector") and s.at(position).says("@stamp")
 
 
 def message(s: Sentence) -> Reading | None:
@@ -150,7 +150,7 @@ def snapshot(s: Sentence) -> Reading | None:
     is_value = "record" in steps and balance is None and named in numbers[-1:]  # "snapshot: 100"
     slots |= {"balance": balance, "snapshot": None if is_value else named}
     reading = _with_other_values(s, Reading(" ".join(filter(None, words)) or "note", verb, slots))
-    if reading.meaning == "note" and not {"lamport1", "list1"} & {*reading.slots}:
+    if reading.meaning == "note" and not {"lamport1", f"{COMPONENT}1", "list1"} & {*reading.slots}:
         return None
 
     free = [

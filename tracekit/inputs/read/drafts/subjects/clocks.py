@@ -16,6 +16,7 @@ from tracekit.inputs.parse.vector_clocks import parse_clock
 from tracekit.inputs.read.accounts.naming import SPELLED_OUT
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, words
 from tracekit.inputs.read.drafts.log_columns import LogColumns, Strings, inline
+from tracekit.inputs.read.drafts.prose.messages import COMPONENT
 from tracekit.inputs.read.drafts.subjects.parties import (
     ACTS,
     INTERNAL,
@@ -33,10 +34,9 @@ Stamps = Sequence[list[int] | dict[str, int] | None]
 MAX_OPTIONS = 4
 MAX_SCORED = 2000
 COUNT = re.compile(r"[0-9]{1,9}(?:\.0+)?")
-_OPENING = r"""(?:[\[({<]\W*|(?:^|\W)["'])"""
-_FIRST_ENTRY = r"""(?:[\w.-]+|["'][^"']+)\W*(?::|=>?|->)\s*\d"""
-VECTOR_START = rf"{_OPENING}(?:\d+[\s,;|]+\d|{_FIRST_ENTRY})"
-"""Matches the start of any vector clock in a sentence, and much else."""
+_ENTRY = re.compile(r"[\w.-]+:\d+")
+_SERIES = re.compile(r"\{([a-z]+)\d+\}(?:[\s,;|]+\{\1\d+\})+")
+"""Matches slots of one kind with only separators between them, as in ``{time1}, {time2}``."""
 
 
 class Step(NamedTuple):
@@ -50,27 +50,6 @@ class Step(NamedTuple):
 def labels_lamport(log: LogColumns) -> bool:
     """Whether a line calls a number its Lamport timestamp."""
     return bool(matching(log.table.texts, log.clock_labels["lamport"]).any())
-
-
-def may_have_clocks(log: LogColumns) -> bool:
-    """Whether a log has anything like a logical clock. It is much quicker than finding one."""
-    if log.is_table or labels_lamport(log):
-        return True
-    columns = [log.table.column(path) for path in log.paths]
-    examples = (example for path in log.paths for example in log.examples(path))
-    return (
-        not all(column.is_text for column in columns)
-        or any(map(_is_clock, examples))
-        or any(matching(column.distinct, VECTOR_START).any() for column in columns)
-    )
-
-
-def _is_clock(text: str) -> bool:
-    """Whether a cell is a vector, or a number that may be one of its components."""
-    try:
-        return bool(parse_clock(text))
-    except (ValueError, TypeError):
-        return False
 
 
 class Clocks:
@@ -147,7 +126,10 @@ class Clocks:
         return sum(total in sent for total in received) >= MOST * len(received)
 
     def _join_components(self) -> dict[str, list[str]]:
-        """Adds a column for each group of columns whose names end in numbers or process names."""
+        """Adds a column for each group of columns that may be the components of a vector.
+
+        Their names end in numbers or process names, or they follow each other in a sentence.
+        """
         log = self.log
         groups: dict[str, list[str]] = {}
         ending = re.compile(
@@ -157,14 +139,46 @@ class Clocks:
             if match := ending.fullmatch(path):
                 groups.setdefault(f"{match[1]}*", []).append(path)
         groups = {name: paths for name, paths in groups.items() if len(paths) > 1}
+        for template in log.templates:
+            for series in _SERIES.finditer(template.text):
+                if slots := self._find_components(re.findall(r"\w+", series[0])):
+                    groups.setdefault(f"{slots[0]}*", slots)
         log.table.columns |= {
             name: Values.listed([*map(log.table.column, paths)]) for name, paths in groups.items()
         }
         return groups
 
+    def _find_components(self, series: list[str]) -> list[str]:
+        """Returns the slots of a series that may make up a vector, like ``n1:3 n2:1`` or ``3 1``."""
+        entries = [slot for slot in series if self._holds_only(slot, _ENTRY)]
+        if len(entries) > 1:
+            return entries
+        if not all(self._holds_only(slot, COUNT) for slot in series):
+            return []
+        return series if series[0].startswith(COMPONENT) or self._ticks_in_turn(series) else []
+
+    def _holds_only(self, path: str, value: re.Pattern[str]) -> bool:
+        examples = self.log.examples(path)
+        return bool(examples) and all(map(value.fullmatch, examples))
+
+    def _has_entries(self, path: str) -> bool:
+        """Whether a column was put together from entries such as ``n1:3``."""
+        return path in self.groups and self._holds_only(self.groups[path][0], _ENTRY)
+
+    def _ticks_in_turn(self, slots: Sequence[str]) -> bool:
+        """Whether each process advances another one of some numbers.
+
+        That tells a vector such as ``clock 3,1`` from a Lamport timestamp with a process's id.
+        """
+        rows = zip(*map(self.log.cells, slots), strict=True)
+        vectors = [[int(float(n)) for n in row if n and COUNT.fullmatch(n)] for row in rows]
+        return len(self._find_owners(vectors, len(slots))) == len(self.parties.names) > 1
+
     def _vectors(self) -> dict[str, Stamps]:
         objects = (path.rpartition(".")[0] for path in self.log.free() if "." in path)
-        paths = dict.fromkeys([*self.log.free(), *objects, *self.groups])
+        grouped_slots = self.log.slots & {path for group in self.groups.values() for path in group}
+        single = (path for path in self.log.free() if path not in grouped_slots)
+        paths = dict.fromkeys([*single, *objects, *self.groups])
         return {path: stamps for path in paths if (stamps := self._parse(self.log.cells(path)))}
 
     def _parse(self, cells: Strings) -> Stamps | None:
@@ -194,7 +208,8 @@ class Clocks:
         for path in self.log.free():
             cells = self.log.cells(path)
             texts = set(filter(None, cells))
-            if all(map(COUNT.fullmatch, texts)):
+            is_component = path in self.log.slots and path.startswith(COMPONENT)
+            if all(map(COUNT.fullmatch, texts)) and not is_component:
                 parsed: dict[str | None, list[int]] = {text: [int(float(text))] for text in texts}
                 counts[path] = list(map(parsed.get, cells))
         return counts
@@ -208,12 +223,13 @@ class Clocks:
         plain = [path for path in named if not has_word(path, "@carried")]
         if self.log.is_table and any(None not in self.stamps[path] for path in plain):
             named = plain  # A faulty clock may look less like one than the stamps that it receives.
-        timed = [path for path in paths if is_named(path, "time") and path not in named]
+        others = (path for path in paths if path not in named)
+        likely = [path for path in others if is_named(path, "time") or self._has_entries(path)]
         if not self.parties.kind:
             return self._best(
                 named or [path for path in paths if target == "vclock" and self._grows(path)]
             )
-        for some, least in ((named, 0), (named + timed, 0.7), (paths, MOST)):
+        for some, least in ((named, 0), (named + likely, 0.7), (paths, MOST)):
             own = self._best(some)
             ticks, steps, jumps = self._ticks(own)
             # A counter of events never jumps, and a balance only jumps.
@@ -229,7 +245,10 @@ class Clocks:
         return self._best(named)
 
     def _is_named(self, path: str, target: str) -> bool:
-        if target == "vclock" and path in self.log.slots:
+        first = self.groups.get(path, [path])[0]
+        if target == "vclock" and first in self.log.slots:
+            if path in self.groups and not self._has_entries(path):
+                return first.startswith(COMPONENT)  # After a plain "clock", the steps must tell.
             return any(has_word(template.text, "@vclock @time") for template in self.log.templates)
         if target == "lamport" and len(path) < SPELLED_OUT and self.log.is_raft_prose:
             return False
@@ -305,24 +324,27 @@ class Clocks:
         Each advances its own at every event.
         """
         parties = self.parties
+        size = max((len(clock) for clock in self.vectors if isinstance(clock, list)), default=0)
+        usual = dict(enumerate(parties.names))
+        own = self._find_owners(self.vectors, size)
+        own = own if len(own) == len(usual) else usual
+        silent = iter(sorted({*filter(None, parties.peer)} - {*parties.names}))
+        return [own.get(k) or next(silent, f"component {k}") for k in range(max(size, len(own)))]
+
+    def _find_owners(self, vectors: Stamps, size: int) -> dict[int, str]:
+        """Returns each process by the position that grows most often in its lists of a size."""
         grown = Counter[tuple[str, int]]()
         last: dict[str, list[int]] = {}
-        size = max((len(clock) for clock in self.vectors if isinstance(clock, list)), default=0)
-        for who, clock in zip(parties.who, self.vectors, strict=True):
+        for who, clock in zip(self.parties.who, vectors, strict=True):
             if who and isinstance(clock, list) and len(clock) == size:
                 grown.update(
                     (who, k) for k, was in enumerate(last.get(who, [0] * size)) if clock[k] > was
                 )
                 last[who] = clock
-
-        usual = dict(enumerate(parties.names))
-        own = {
+        return {
             max(range(size), key=lambda k: (grown[who, k], k == n), default=0): who
-            for n, who in usual.items()
+            for n, who in enumerate(self.parties.names)
         }
-        own = own if len(own) == len(usual) else usual
-        silent = iter(sorted({*filter(None, parties.peer)} - {*parties.names}))
-        return [own.get(k) or next(silent, f"component {k}") for k in range(max(size, len(own)))]
 
     def lines(self, idle: Collection[str], *, matched: bool, is_beside: bool) -> list[str]:
         """Writes the lines for the clocks, and asks about those that cannot be judged in full.
