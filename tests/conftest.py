@@ -1,4 +1,4 @@
-"""Ordinary tests draw the same examples every time; `tests.search` draws new ones. In CI a skipped
+"""Ordinary tests draw the same examples every time; `tests.support.search` draws new ones. In CI a skipped
 test is a failure, unless it needs recordings that are not part of the project.
 """
 
@@ -16,9 +16,9 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests import assertions, checkout, costs, selection, unpacking
-from tests.corpora import CORPORA
-from tests.strategies import EXAMPLES
+from tests.support import assertions, checkout, costs, selection, unpacking
+from tests.support.corpora import CORPORA
+from tests.support.strategies import EXAMPLES
 
 assertions.install()
 

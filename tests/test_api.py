@@ -19,7 +19,7 @@ import pyarrow as pa
 import pytest
 
 import tracekit
-from tests.histories import STALE
+from tests.support.histories import STALE
 from tracekit import Operation
 from tracekit.api import Settings
 from tracekit.trace.parquet import to_table

@@ -15,7 +15,7 @@ from pathlib import Path
 import networkx as nx
 import pytest
 
-from tests.startup import HEAVY, loaded_by
+from tests.support.startup import HEAVY, loaded_by
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.join import join
 from tracekit.trace.parquet import write_parquet

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.boundaries import cases
+from tests.support.boundaries import cases
 
 
 @pytest.mark.parametrize("case", list(cases()), ids=lambda case: f"{case.file.name}:{case.line}")

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.case_manifests import CASES, FOLDERS
+from tests.support.case_manifests import CASES, FOLDERS
 from tracekit.cli.main import main
 
 

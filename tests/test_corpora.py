@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 import tracekit
-from tests.corpora import WANTED, corpus, manifest, verdict_of
+from tests.support.corpora import WANTED, corpus, manifest, verdict_of
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
 from tracekit.execution import Execution, Options

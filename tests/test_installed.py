@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.installed import ROOT, build_wheel, check, check_main_job
+from tests.support.installed import ROOT, build_wheel, check, check_main_job
 
 pytestmark = pytest.mark.slow
 

@@ -27,12 +27,12 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from tests.damages import text_of
 from tests.inputs.forms import tar, zipped, zstd
 from tests.inputs.read.formats.tracing import spans
 from tests.inputs.read.logs import LOGS
 from tests.inputs.support import CALLS, events, run, save
-from tests.platforms import needs_linux
+from tests.support.damages import text_of
+from tests.support.platforms import needs_linux
 from tracekit import TracekitError, read_trace
 from tracekit.base.nesting import MAX_DEPTH, TOO_DEEP
 from tracekit.inputs.chunked.reader import MAX_PENDING

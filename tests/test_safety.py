@@ -22,7 +22,7 @@ from hypothesis import strategies as st
 from benchmarks import recordings
 from benchmarks.workloads.objects import registers
 from benchmarks.workloads.schedule import Schedule
-from tests.platforms import needs_linux
+from tests.support.platforms import needs_linux
 from tracekit import Execution, Recorder, Run, TracekitError, Verdict, analyze, read_trace
 from tracekit.base import memory
 from tracekit.checks.consistency.causal.order import chains_of

@@ -15,8 +15,8 @@ import pyarrow.parquet as pq
 import pytest
 
 from sample_traces import recipes
-from tests.boundaries import cases
-from tests.samples import result_of
+from tests.support.boundaries import cases
+from tests.support.samples import result_of
 from tracekit.registry import checks
 from tracekit.trace.parquet import read_parquet, to_table
 

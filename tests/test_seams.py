@@ -11,8 +11,8 @@ import pytest
 
 import tracekit
 from tests.explain.queries.support import printed
-from tests.histories import STALE
-from tests.manual import ROOT
+from tests.support.histories import STALE
+from tests.support.manual import ROOT
 from tracekit import CheckFailed, Recorder, TracekitError, assert_holds
 
 

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from tests.inputs.read.logs import LOGS
-from tests.startup import loaded_by
+from tests.support.startup import loaded_by
 from tracekit.inputs.recognize.signatures import SIGNATURES
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.parquet import write_parquet

@@ -14,7 +14,7 @@ import pytest
 pytestmark = pytest.mark.slow
 
 CONFTEST = """
-from suite import checkout, selection
+from suite.support import checkout, selection
 
 def pytest_configure(config):
     config.pluginmanager.register(checkout)
@@ -49,9 +49,9 @@ def test_drawn(number):
 
 
 def run_pytest(project, tests, *options, conftest=CONFTEST, seed=""):
-    (project / "suite").mkdir(exist_ok=True)
+    (project / "suite/support").mkdir(parents=True, exist_ok=True)
     for name in ("assertions.py", "checkout.py", "selection.py"):
-        shutil.copy(Path(__file__).with_name(name), project / "suite")
+        shutil.copy(Path(__file__).parent / "support" / name, project / "suite/support")
     (project / "conftest.py").write_text(conftest)
     (project / "test_it.py").write_text(tests)
     command = [sys.executable, "-m", "pytest", "-q", "-rA", *options]
@@ -120,7 +120,7 @@ def test_each_commit_has_its_own_slow_sample_which_can_be_repeated(tmp_path):
 
 
 GUARDED = """
-from suite import assertions
+from suite.support import assertions
 
 assertions.install()
 

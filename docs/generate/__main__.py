@@ -26,11 +26,11 @@ def _run_python(*arguments: str | Path) -> None:
 for name in PAGES:
     _write_if_changed(REFERENCE / name, generate(name))
 _write_if_changed(SITE, site_configuration())
-_run_python("-m", "tests.examples")
+_run_python("-m", "tests.support.examples")
 _run_python("sample_traces/generate.py")
 
 # Following the whole manual would take minutes.
 pages_with_counts = [
     page for page in ROOT.glob("docs/**/*.md") if RULE_COUNT.search(page.read_text("utf-8"))
 ]
-_run_python("-m", "tests.manual", *pages_with_counts)
+_run_python("-m", "tests.support.manual", *pages_with_counts)

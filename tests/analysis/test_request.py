@@ -5,7 +5,7 @@ import json
 import pytest
 
 import tracekit
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.cli.main import main
 
 CLOCKS = "n1 step lamport=1\nn1 step lamport=2\n"

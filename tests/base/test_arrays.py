@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.base import arrays as sets
 from tracekit.base.arrays import difference, union, unique
 

@@ -11,9 +11,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.examples import recording
 from tests.oracle import cap as oracle
-from tests.strategies import examples
+from tests.support.examples import recording
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.protocols import Simulation, protocols
 from tracekit.results import CheckResult

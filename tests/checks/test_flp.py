@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.oracle import consensus as oracle
-from tests.strategies import examples, executions
+from tests.support.strategies import examples, executions
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.execution import Execution, Options

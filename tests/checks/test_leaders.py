@@ -10,7 +10,7 @@ import pytest
 
 import tracekit
 from tests.analysis.parts.compare import in_parts
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.parquet import read_parquet

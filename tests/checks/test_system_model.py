@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.execution import Execution, Options
 from tracekit.protocols import Simulation, protocols
 from tracekit.registry import checks

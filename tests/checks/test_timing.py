@@ -7,7 +7,7 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.strategies import PROCESSES, examples, executions, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict

@@ -9,7 +9,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from tests.manual import ROOT
+from tests.support.manual import ROOT
 from tracekit.base.pages.manual import contents, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.explain import OTHER_TOPICS, command

@@ -10,7 +10,7 @@ from click.shell_completion import ShellComplete
 from click.testing import CliRunner
 
 from docs.generate import cli
-from tests.startup import HEAVY, loaded_by
+from tests.support.startup import HEAVY, loaded_by
 from tracekit.cli.analyze import GROUPS
 from tracekit.cli.grouped import GroupedCommand
 from tracekit.cli.main import tracekit_command

@@ -12,8 +12,8 @@ from random import Random
 
 import pytest
 
-from tests.damages import text_of
 from tests.inputs.read.logs import LOGS
+from tests.support.damages import text_of
 
 pytestmark = [
     pytest.mark.slow,

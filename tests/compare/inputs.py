@@ -12,8 +12,8 @@ from tempfile import mkdtemp
 from typing import NamedTuple
 
 import tracekit
-from tests import boundaries, case_manifests, manual, samples
-from tests.examples import recording
+from tests.support import boundaries, case_manifests, manual, samples
+from tests.support.examples import recording
 from tracekit.registry import checks
 
 ROOT = manual.ROOT
@@ -61,7 +61,7 @@ def of_manifest(manifest: Path) -> Iterator[Analysis]:
 
 
 def _store_events(text: str, check: str, scratch: Path) -> list[str]:
-    """Writes a recording in the notation of `tests.examples`, and returns the arguments for it."""
+    """Writes a recording in the notation of `tests.support.examples`, and returns the arguments for it."""
     options = shlex.split(" ".join(re.findall(r"(?m)^ *(--.*)", text)))
     path = Path(mkdtemp(dir=scratch), "run.parquet")
     tracekit.write_parquet(recording(text, complete="--cut" not in options), path)

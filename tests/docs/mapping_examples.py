@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from tests.manual import ROOT
+from tests.support.manual import ROOT
 
 PAGE = (ROOT / "docs/reference/mapping.md").read_text("utf-8")
 TEXT = PAGE + (ROOT / "tests/inputs/worked_examples.md").read_text("utf-8")

@@ -15,8 +15,8 @@ from types import ModuleType
 import numpy as np
 import pytest
 
-from tests.deletions import only
-from tests.examples import recording
+from tests.support.deletions import only
+from tests.support.examples import recording
 from tracekit import vocabulary
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.manual import ROOT, shell
+from tests.support.manual import ROOT, shell
 
 pytestmark = pytest.mark.slow
 

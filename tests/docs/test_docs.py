@@ -9,7 +9,7 @@ import pytest
 from docs.generate import PAGES, REFERENCE, generate
 from docs.generate.checks import SITE, site_configuration
 from docs.generate.cli import subcommands
-from tests.manual import BLOCK, ROOT
+from tests.support.manual import BLOCK, ROOT
 from tracekit.base.pages.manual import linked_pages, manual, read_page
 from tracekit.cli.main import tracekit_command
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.manual import BLOCK, ROOT, blocks, follow, shows
+from tests.support.manual import BLOCK, ROOT, blocks, follow, shows
 
 PAGES = {
     path.relative_to(ROOT).as_posix(): path.read_text("utf-8")
@@ -38,7 +38,7 @@ def test_a_page_shows_what_its_commands_print(name, tmp_path):
     assert steps, "nothing runs the page's files"
     for command, output in steps:
         assert shows(command.shown, output), (
-            f"{command.line}\n{output}\nTo update: python -m tests.manual {name}"
+            f"{command.line}\n{output}\nTo update: python -m tests.support.manual {name}"
         )
 
 

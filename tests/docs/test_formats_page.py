@@ -2,7 +2,7 @@
 
 import re
 
-from tests.manual import ROOT
+from tests.support.manual import ROOT
 from tracekit.inputs.recognize.catalog import formats
 
 FOLDER = ROOT / "docs/reference/formats"

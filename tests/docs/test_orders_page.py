@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from tests.manual import ROOT, follow, shows
+from tests.support.manual import ROOT, follow, shows
 
 pytestmark = pytest.mark.slow
 

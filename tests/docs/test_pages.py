@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.examples import found, options, recording
+from tests.support.examples import found, options, recording
 from tracekit.analysis.whole import analyze
 from tracekit.base.pages import HEADINGS, pages
 from tracekit.execution import Execution
@@ -30,7 +30,7 @@ def test_a_page_has_all_its_parts(name: str) -> None:
 def test_the_example_shows_what_the_check_finds(name: str) -> None:
     events, _, finding = checks()[name].page["Example"].partition("\n\n")
     assert finding and found(name, events) == finding, (
-        "python -m tests.examples writes what is found today"
+        "python -m tests.support.examples writes what is found today"
     )
 
 

@@ -2,7 +2,7 @@
 
 import re
 
-from tests.manual import ROOT
+from tests.support.manual import ROOT
 from tracekit.order.global_states.expressions import parse, parse_total
 
 PAGE = (ROOT / "docs/reference/predicates.md").read_text()

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.manual import ROOT, shell
+from tests.support.manual import ROOT, shell
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ import tomllib
 
 import pytest
 
-from tests.manual import ROOT, commands, follow, shell, shows
+from tests.support.manual import ROOT, commands, follow, shell, shows
 
 pytestmark = pytest.mark.slow
 

@@ -6,14 +6,14 @@ from __future__ import annotations
 
 import pytest
 
-from tests.manual import ROOT, commands, shell
+from tests.support.manual import ROOT, commands, shell
 
 COMMANDS = [
     command.line for command in commands((ROOT / "docs/development/testing.md").read_text())
 ]
 SMALLER = {
-    "python -m tests.search\n": (
-        "python -m tests.search tests/order/test_cuts.py -k 'not compiled' -n 0 --examples 3\n"
+    "python -m tests.support.search\n": (
+        "python -m tests.support.search tests/order/test_cuts.py -k 'not compiled' -n 0 --examples 3\n"
     ),
     "tests/order -k TestAgainstAllCuts --examples 100000": (
         "tests/order -n 0 -k 'TestAgainstAllCuts and interpreted' --examples 2"

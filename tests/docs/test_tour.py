@@ -2,7 +2,7 @@
 
 import re
 
-from tests.manual import ROOT
+from tests.support.manual import ROOT
 from tracekit.inputs.find.samples import find_sample, samples
 
 TOUR = ROOT / "docs/learn/tour"

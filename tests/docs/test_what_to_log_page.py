@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.manual import ROOT, blocks, shell
+from tests.support.manual import ROOT, blocks, shell
 
 pytestmark = pytest.mark.slow
 

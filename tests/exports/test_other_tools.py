@@ -15,7 +15,7 @@ from hypothesis import HealthCheck, given
 from hypothesis import strategies as st
 
 from tests.exports.traces import traces
-from tests.strategies import examples, executions, trace_of
+from tests.support.strategies import examples, executions, trace_of
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.errors import TracekitError

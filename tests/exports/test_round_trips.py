@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given, settings
 
 from tests.exports.traces import NAMES, traces
-from tests.strategies import executions, trace_of
+from tests.support.strategies import executions, trace_of
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.whole.one_file import read_trace

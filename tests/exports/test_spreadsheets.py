@@ -14,7 +14,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.strategies import examples, trace_of
+from tests.support.strategies import examples, trace_of
 from tracekit.base.spreadsheet import escape, has_formulas, unescape
 from tracekit.cli.main import main
 from tracekit.inputs.whole.one_file import read_trace

@@ -11,8 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.history.rows import made, row
-from tests.selection import Search
-from tests.strategies import examples
+from tests.support.selection import Search
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.history.operations import (
     BEGINNING,

@@ -24,8 +24,8 @@ from tempfile import TemporaryDirectory
 import pyarrow as pa
 
 import tracekit
-from tests.damages import text_of
 from tests.inputs.read.logs import LOGS
+from tests.support.damages import text_of
 
 Files = dict[str, bytes]
 

@@ -19,7 +19,7 @@ import numpy as np
 import pytest
 
 import tracekit
-from tests.platforms import needs_unix
+from tests.support.platforms import needs_unix
 from tracekit.kernels import engine
 from tracekit.kernels.compiled import cache, compiler, machine_code, self_test
 from tracekit.kernels.compiled.signatures import signature

@@ -5,8 +5,8 @@ family.
 from pathlib import Path
 
 import tracekit
-from tests.damages import text_of
 from tests.inputs.read.drafts.planted import logs
+from tests.support.damages import text_of
 
 PLANTED = {log.name: log for log in logs(0)}
 PROSE = [name for name in PLANTED if name.endswith(("python", "time-of-day"))]

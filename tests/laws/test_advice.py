@@ -6,10 +6,10 @@ import shlex
 
 import pytest
 
-from tests.case_manifests import CASES, truth_of
 from tests.inputs.read.descriptions.support import write
 from tests.laws.command import run
 from tests.laws.drafted import PROSE, planted
+from tests.support.case_manifests import CASES, truth_of
 from tracekit.inputs.whole.many_files import draft_for
 
 KNOWN = [case for case in CASES if truth_of(case) is not None and "--follow" not in case["run"]]

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 import tracekit
-from tests.case_manifests import CASES
-from tests.samples import result_of
+from tests.support.case_manifests import CASES
+from tests.support.samples import result_of
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clean
 from tracekit.cli.main import main

@@ -3,7 +3,7 @@
 import pytest
 
 from benchmarks.workloads.objects import appended_texts, causal_store, registers
-from tests.samples import FOLDER, NAMES
+from tests.support.samples import FOLDER, NAMES
 from tracekit.analysis.whole import analyze
 from tracekit.base.statements import code_of
 from tracekit.execution import counting_budgets

@@ -12,9 +12,9 @@ from random import Random
 import pytest
 
 import tracekit
-from tests import samples
 from tests.analysis.parts.compare import in_parts
-from tests.case_manifests import CASES
+from tests.support import samples
+from tests.support.case_manifests import CASES
 from tracekit.cli.main import main
 from tracekit.history.operations import Outcome, operations_of
 from tracekit.inputs.chunked import read_in_chunks

@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
-from tests.case_manifests import CASES
 from tests.inputs.read.descriptions.support import HOLDS, UNKNOWN, VIOLATED, command, write
 from tests.laws.command import run
+from tests.support.case_manifests import CASES
 
 FORMATS = ("parquet", "jsonl", "csv")
 READING = ("--line", "--from", "--order", "--repeats")

@@ -14,8 +14,8 @@ import pyarrow as pa
 import pytest
 
 import tracekit
-from tests import samples
 from tests.analysis.parts.compare import in_parts
+from tests.support import samples
 from tracekit.analysis.whole import analyze
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests import samples
+from tests.support import samples
 from tracekit.analysis.parts.merging import Merged
 from tracekit.analysis.request import Request, require_examined
 from tracekit.base.statements import Statement, Why

@@ -9,8 +9,8 @@ import pyarrow.parquet as pq
 import pytest
 
 import tracekit
-from tests import samples
 from tests.analysis.parts import forcing
+from tests.support import samples
 from tracekit.inputs.find.samples import find_sample
 from tracekit.inputs.find.samples import samples as manifest
 from tracekit.trace.parquet import to_table

@@ -7,11 +7,11 @@ import numpy as np
 import pytest
 
 import tracekit
-from tests import samples
 from tests.analysis.parts.verdicts import verdicts, written
-from tests.case_manifests import CASES
-from tests.deletions import only
 from tests.laws.command import run
+from tests.support import samples
+from tests.support.case_manifests import CASES
+from tests.support.deletions import only
 from tracekit.inputs.whole.one_file import read_trace
 
 EXCUSES = re.compile(

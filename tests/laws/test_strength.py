@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests import samples
 from tests.analysis.parts.compare import in_parts
-from tests.case_manifests import CASES
 from tests.checks.raft.judging import RAFT
+from tests.support import samples
+from tests.support.case_manifests import CASES
 from tracekit.analysis.verdicts.strength import OperationCount
 from tracekit.cli.main import main
 from tracekit.registry import check_names

@@ -8,9 +8,9 @@ import pytest
 import tracekit
 from tests.analysis.follow.compare import Script, follow
 from tests.analysis.parts.forcing import force_parts
-from tests.case_manifests import CASES
 from tests.inputs.read.descriptions.support import command, write
 from tests.laws.drafted import analyze
+from tests.support.case_manifests import CASES
 from tracekit.analysis.follow import recent
 from tracekit.inputs.read.drafts.infer import draft
 from tracekit.inputs.recognize.choice import INFER

@@ -4,12 +4,12 @@ what was forgotten.
 
 import pytest
 
-from tests import samples
 from tests.analysis.follow import compare as following
 from tests.analysis.follow.logs import END, append, header, line
 from tests.analysis.parts.compare import compare, outcomes, random_rows
 from tests.laws.late_events import plant
 from tests.laws.late_raft import LATE, LongRun, with_late_events
+from tests.support import samples
 from tracekit.analysis.follow.sources import Tail
 from tracekit.analysis.parts.splitters.raft import elections, logs
 from tracekit.inputs.whole.one_file import read_trace

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from tests.examples import recording
-from tests.manual import BLOCK, commands
+from tests.support.examples import recording
+from tests.support.manual import BLOCK, commands
 from tracekit import CheckResult, Trace, analyze
 from tracekit.cli.main import main
 

@@ -12,8 +12,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from tests.examples import recording
 from tests.monitors.runs import DOCS, command, judge
+from tests.support.examples import recording
 from tracekit import TracekitError, analyze
 from tracekit.monitors import (
     UNKNOWN,

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from tests.monitors.runs import judge
 from tests.oracle.specification import explained
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.monitors import Specification, action, hidden
 from tracekit.trace.builder import TraceBuilder
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from tests.oracle import cuts as oracle
 from tests.oracle import order, predicates
-from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, trace_of, with_seq
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.order.cuts import Cut, consistent_cuts, count_consistent_cuts, rollback_line

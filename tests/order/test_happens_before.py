@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.oracle import order as oracle
-from tests.strategies import examples, executions, recordings, trace_of, with_seq
+from tests.support.strategies import examples, executions, recordings, trace_of, with_seq
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.order.happens_before import HappensBefore

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
-from tests.platforms import needs_unix
 from tests.record import toy_system
 from tests.record.support import events, processes_in, tracekit
 from tests.record.toy_server import ask
 from tests.record.toy_system import Servers
+from tests.support.platforms import needs_unix
 from tracekit.base.processes import Child
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError

@@ -17,8 +17,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.platforms import needs_unix
 from tests.record.support import ROOT, events, processes_in, require, tracekit
+from tests.support.platforms import needs_unix
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.systems.redis import RedisCluster
 

@@ -6,10 +6,10 @@ from contextlib import closing
 import pytest
 
 from docs.examples.gossip.cluster import Replicas
-from tests.platforms import needs_unix
 from tests.record import toy_system
 from tests.record.support import events, require, tracekit
 from tests.record.toy_server import ask
+from tests.support.platforms import needs_unix
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.cluster import host_of
 from tracekit.record.history import History

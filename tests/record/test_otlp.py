@@ -23,7 +23,7 @@ from google.protobuf import json_format
 from google.rpc.status_pb2 import Status
 
 from tests.inputs.read.formats.tracing.spans import events, otlp, span, trace_of
-from tests.manual import commands, shell, shows
+from tests.support.manual import commands, shell, shows
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.errors import TracekitError

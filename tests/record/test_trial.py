@@ -15,9 +15,9 @@ from unittest.mock import Mock
 import psutil
 import pytest
 
-from tests.platforms import needs_unix
 from tests.record.support import events, tracekit
 from tests.record.toy_system import Servers, Store
+from tests.support.platforms import needs_unix
 from tracekit.analysis.whole import analyze
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record import read_back

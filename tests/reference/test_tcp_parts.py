@@ -56,7 +56,7 @@ from reference_impls.runtime.tcp.wire import (
     pack,
 )
 from reference_impls.workloads.kv_store import Command
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.protocols import Simulation
 from tracekit.trace.recorder import Recorder
 

@@ -15,7 +15,7 @@ import pytest
 
 import tracekit
 from tests.released import surface
-from tests.samples import result_of
+from tests.support.samples import result_of
 from tracekit import CheckResult, Execution, Options, Run, api
 from tracekit.base.pages import pages
 from tracekit.base.statements import Code

@@ -17,7 +17,7 @@ import tracekit
 from benchmarks.links import heartbeats
 from tests.report.browser import Tab
 from tests.report.runs import Script, quiet
-from tests.samples import result_of
+from tests.support.samples import result_of
 from tracekit.execution import Execution
 from tracekit.report.html import write_report
 from tracekit.report.html.arrows import MAX_NAMED_TYPES, pack_message_types

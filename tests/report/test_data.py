@@ -16,7 +16,7 @@ from hypothesis import given
 import tracekit
 from tests.report.page_data import SCHEMA, executions
 from tests.report.runs import Script, figure8, hostile, quiet
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.result import TraceSummary
 from tracekit.api.result import Result
 from tracekit.execution import Execution

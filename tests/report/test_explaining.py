@@ -15,7 +15,7 @@ import tracekit
 from tests.report.browser import Tab
 from tests.report.page_data import SCHEMA
 from tests.report.runs import HOSTILE, end_times_only
-from tests.samples import count_holding, result_of
+from tests.support.samples import count_holding, result_of
 from tracekit.api.result import Result
 from tracekit.cli.main import main
 from tracekit.explain.why import explain

@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.examples import recording
 from tests.report.browser import Tab
 from tests.report.page_data import SCHEMA
+from tests.support.examples import recording
 from tracekit.api.result import Result
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects

@@ -9,12 +9,12 @@ import pytest
 import tracekit
 from tests.analysis.causes.split_store import CALLS, SplitStore
 from tests.checks.isolation.examples import history
-from tests.examples import recording
 from tests.report.first_screen import HEIGHT, WIDTH, find_flaws, look
 from tests.report.panel import navigate, read_panel
 from tests.report.runs import Script, stale_read
 from tests.report.stalls import LINES, write_stuck_log
-from tests.samples import FOLDER, result_of
+from tests.support.examples import recording
+from tests.support.samples import FOLDER, result_of
 from tracekit.cli.main import main
 from tracekit.report import html
 from tracekit.report.html.axis import Numbering

@@ -13,8 +13,8 @@ import jsonschema
 import pytest
 from click.testing import CliRunner
 
-from tests.manual import ROOT
 from tests.report.browser import Tab
+from tests.support.manual import ROOT
 from tracekit.cli.main import tracekit_command
 
 ONCE = ("--rule", "charged at most once")

@@ -17,7 +17,7 @@ from tests.report.browser import DRAWN, Tab
 from tests.report.first_screen import HEIGHT, find_flaws, look
 from tests.report.fonts import USE_NARROW_FONT, WIDE_FONT, fonts_in_use
 from tests.report.runs import end_times_only
-from tests.samples import result_of
+from tests.support.samples import result_of
 from tracekit.api.result import Result
 from tracekit.report.html.data import Report
 from tracekit.report.html.page import page

@@ -13,7 +13,7 @@ import pytest
 import tracekit
 from tests.report.browser import Tab
 from tests.report.runs import HOSTILE
-from tests.samples import result_of
+from tests.support.samples import result_of
 from tracekit.api.result import Result
 from tracekit.checks.snapshot import ledger
 from tracekit.report.html import render_report

@@ -6,7 +6,7 @@ import pytest
 
 import tracekit
 from tests.report.panel import read_terminal
-from tests.samples import FOLDER, NAMES, result_of
+from tests.support.samples import FOLDER, NAMES, result_of
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.execution import Execution

@@ -9,7 +9,7 @@ import tracekit
 from tests.analysis.causes.split_store import CALLS, SplitStore
 from tests.report.panel import known, navigate, read_marked, read_panel, read_terminal
 from tests.report.replay import random_consistent_cut, read_events, state_at
-from tests.samples import result_of
+from tests.support.samples import result_of
 from tracekit.cli.main import main
 from tracekit.report.html import write_report
 from tracekit.report.html.axis import Numbering

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.samples import result_of
+from tests.support.samples import result_of
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.report.lanes import lanes

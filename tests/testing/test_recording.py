@@ -19,7 +19,7 @@ from typing import Any
 
 import pytest
 
-from tests.platforms import needs_unix
+from tests.support.platforms import needs_unix
 from tracekit import CheckFailed, TracekitError
 from tracekit.history.models import Refused
 from tracekit.testing import Recording, Rejected, assert_holds, assert_linearizable

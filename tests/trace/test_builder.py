@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.errors import TracekitError
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace

@@ -23,7 +23,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import tracekit
-from tests.platforms import needs_unix
+from tests.support.platforms import needs_unix
 from tests.trace.recorded import joined
 from tracekit.api.result import Result
 from tracekit.errors import TracekitError

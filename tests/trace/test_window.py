@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 import tracekit
-from tests.deletions import correct_run
-from tests.examples import recording
+from tests.support.deletions import correct_run
+from tests.support.examples import recording
 from tracekit.protocols import protocols
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from tests.analysis.blame.support import TERM_FALLS, TWO_LEADERS, order, sample
 from tests.analysis.parts.compare import in_parts
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.blame import links
 from tracekit.analysis.blame.links import Link, link
 from tracekit.analysis.blame.ranking import causes_first

@@ -12,7 +12,7 @@ import pytest
 import tracekit
 from tests.analysis.blame.support import TERM_FALLS, TWO_LEADERS, order, sample
 from tests.analysis.parts.compare import in_parts
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.blame.ranking import causes_first, in_causal_order
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result

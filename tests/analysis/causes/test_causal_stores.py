@@ -3,7 +3,7 @@
 import pytest
 
 import tracekit
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.causes.around import find_surroundings
 from tracekit.protocols import Simulation, protocols
 

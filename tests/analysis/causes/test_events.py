@@ -8,8 +8,8 @@ import re
 import pytest
 
 import tracekit
-from tests.examples import recording
 from tests.inputs.read.formats.tracing.spans import otlp, span
+from tests.support.examples import recording
 from tracekit.analysis.causes.calls import miss_of
 from tracekit.protocols import Simulation, protocols
 

@@ -5,7 +5,7 @@ import re
 import pytest
 
 import tracekit
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.protocols import Simulation, protocols
 
 pytestmark = pytest.mark.slow

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.causes import disturbances
 from tracekit.checks.leaders import check
 from tracekit.checks.leaders.elections import REASON_CODES, REASONS

@@ -8,7 +8,7 @@ import pytest
 
 from tests.analysis.follow.files import Reader, follow_files, rotate
 from tests.analysis.follow.logs import END, append, call, line, rounds
-from tests.platforms import needs_unix
+from tests.support.platforms import needs_unix
 
 pytestmark = [needs_unix, pytest.mark.usefixtures("in_own_folder")]
 LOG = Path("app.log")

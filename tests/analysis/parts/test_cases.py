@@ -5,7 +5,7 @@ import random
 import pytest
 
 from tests.analysis.parts.forcing import analyze, force_parts, verdicts
-from tests.case_manifests import CASES
+from tests.support.case_manifests import CASES
 
 
 @pytest.mark.sweep(quick=1)

@@ -14,7 +14,7 @@ from distributed import Client, LocalCluster
 
 from benchmarks.recordings import record
 from tests.analysis.parts.forcing import analyze, findings, force_parts
-from tests.s3_server import free_port, serve_s3
+from tests.support.s3_server import free_port, serve_s3
 from tracekit.analysis.parts import cluster as engine
 from tracekit.errors import TracekitError
 from tracekit.trace.files import storage

@@ -14,7 +14,7 @@ from tests.checks.dht import runs as dht
 from tests.checks.partition import runs as partition
 from tests.checks.paxos.machine import trace_of
 from tests.checks.smr.runs import copies
-from tests.deletions import selections, shorter, without
+from tests.support.deletions import selections, shorter, without
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.protocols import Simulation, protocols
 

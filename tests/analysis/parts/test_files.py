@@ -21,7 +21,7 @@ import pytest
 import tracekit
 from benchmarks.recordings import record
 from tests.analysis.parts.forcing import analyze, findings, force_parts, verdicts
-from tests.platforms import needs_linux
+from tests.support.platforms import needs_linux
 from tracekit.analysis import analyst
 from tracekit.analysis.parts import large_input, schedule, scratch
 from tracekit.analysis.parts.estimate import FileBytes

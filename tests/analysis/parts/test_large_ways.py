@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import tracekit
-from tests.samples import FOLDER, NAMES, result_of
+from tests.support.samples import FOLDER, NAMES, result_of
 from tracekit.analysis import request, whole
 from tracekit.base import arrays as sets
 from tracekit.base import packed, threads

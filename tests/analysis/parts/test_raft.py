@@ -8,11 +8,11 @@ from random import Random
 
 import pytest
 
-from tests import deletions
 from tests.analysis.parts.compare import compare, in_parts, outcomes, random_rows
 from tests.checks.raft import judging
 from tests.checks.raft.events import Events
 from tests.checks.raft.machine import play
+from tests.support import deletions
 from tracekit.analysis.parts import schedule
 from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.splitters import splitters_of

@@ -1,7 +1,7 @@
 """Short ways to compare one check in parts with its whole analysis."""
 
 from tests.analysis.parts.compare import compare, outcomes
-from tests.examples import recording
+from tests.support.examples import recording
 
 
 def written(lines, **declared):

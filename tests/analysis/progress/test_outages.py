@@ -11,7 +11,7 @@ import jsonschema
 import pytest
 
 import tracekit
-from tests.manual import ROOT, shell
+from tests.support.manual import ROOT, shell
 
 MARKS = [
     "{process} boots => started?",

@@ -11,7 +11,7 @@ import jsonschema
 import pytest
 
 import tracekit
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.base.statements import Assumed
 from tracekit.trace.join import join
 from tracekit.trace.provenance.accounts import Account, Shape

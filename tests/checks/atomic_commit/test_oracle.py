@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from tests.checks.atomic_commit.judging import results
 from tests.checks.atomic_commit.runs import NAMES, Row, demonstration, play, trace
 from tests.oracle import atomic_commit as oracle
-from tests.strategies import examples, with_seq
+from tests.support.strategies import examples, with_seq
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict

@@ -12,8 +12,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.deletions import Part, blank, correct_run, only, selections, violated, without
-from tests.strategies import examples
+from tests.support.deletions import Part, blank, correct_run, only, selections, violated, without
+from tests.support.strategies import examples
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import Verdict

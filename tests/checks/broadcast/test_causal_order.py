@@ -10,10 +10,10 @@ from hypothesis import strategies as st
 import tracekit
 from tests.analysis.follow import compare as following
 from tests.analysis.parts.compare import compare, outcomes
-from tests.deletions import blank, correct_run, only, selections, shorter, violated, without
-from tests.examples import recording
 from tests.oracle import causal_delivery as oracle
-from tests.strategies import examples
+from tests.support.deletions import blank, correct_run, only, selections, shorter, violated, without
+from tests.support.examples import recording
+from tests.support.strategies import examples
 from tracekit.execution import Execution, Options
 from tracekit.protocols import Simulation, protocols
 from tracekit.registry import checks

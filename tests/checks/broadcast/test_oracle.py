@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from tests.checks.broadcast.runs import check, run, trace
 from tests.oracle import broadcast as oracle
-from tests.strategies import examples
+from tests.support.strategies import examples
 
 
 @examples(100)

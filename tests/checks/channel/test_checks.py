@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.oracle import order
-from tests.strategies import PROCESSES, examples, executions, recordings, trace_of, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, recordings, trace_of, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict

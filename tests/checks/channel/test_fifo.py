@@ -10,7 +10,7 @@ import pytest
 from hypothesis import HealthCheck, given
 from hypothesis import strategies as st
 
-from tests.strategies import PROCESSES, examples, executions, recordings, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, recordings, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.kernels import engine

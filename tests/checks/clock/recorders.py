@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from tests.oracle.clocks import Recorder
-from tests.strategies import PROCESSES, trace_of
+from tests.support.strategies import PROCESSES, trace_of
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 import tracekit
 from tests.analysis.follow import compare as following
 from tests.analysis.parts.compare import compare, outcomes
-from tests.strategies import examples, executions
+from tests.support.strategies import examples, executions
 from tracekit.cli.main import tracekit_command
 from tracekit.execution import Execution, Options
 from tracekit.inputs.whole.one_file import read_trace

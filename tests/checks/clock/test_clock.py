@@ -11,7 +11,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from tests.oracle import clocks, order
-from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, trace_of, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.kernels import engine

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.oracle.clocks import Recorder, contradictory, recorded
-from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, trace_of, with_seq
 from tracekit.execution import Execution, Options
 from tracekit.kernels import engine
 from tracekit.order.program import ProgramOrder

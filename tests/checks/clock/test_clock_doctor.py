@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from tests.checks.clock.recorders import EVIDENCE, RECORDERS, WHOLE, Row, run, stamps
 from tests.oracle import order
 from tests.oracle.clocks import Fault, Recorder, recorded, vectors
-from tests.strategies import PROCESSES, examples, executions, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import Run

@@ -14,7 +14,7 @@ from tests.oracle import order
 from tests.oracle.clocks import Recorder as Clocks
 from tests.oracle.clocks import recorded as vectors
 from tests.oracle.hybrid import Fault, Recorder, condition_breaks, stamps
-from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, trace_of, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.kernels import engine

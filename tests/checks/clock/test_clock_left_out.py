@@ -13,9 +13,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.checks.clock.recorders import EVIDENCE, RECORDERS, WHOLE, run, stamps
-from tests.deletions import blank, correct_run, selections, shorter, violated, without
 from tests.oracle.clocks import Recorder, recorded
-from tests.strategies import PROCESSES, examples, executions, with_seq
+from tests.support.deletions import blank, correct_run, selections, shorter, violated, without
+from tests.support.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.results import Verdict
 from tracekit.trace.run import Run
 

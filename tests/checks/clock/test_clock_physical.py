@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.oracle import order
-from tests.strategies import PROCESSES, examples, executions, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.kernels import engine

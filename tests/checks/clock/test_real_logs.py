@@ -10,7 +10,7 @@ import pytest
 
 import tracekit
 from tests.analysis.parts.compare import compare, outcomes
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.execution import Execution, Options
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import checks

@@ -19,7 +19,7 @@ from tests.oracle.causal import Op as Step
 from tests.oracle.causal import is_cc
 from tests.oracle.linearizability import Op, linearizable, linearizable_object
 from tests.oracle.objects import OBJECTS
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Options

@@ -15,7 +15,7 @@ from tests.checks.consistency.causal.judging import judge
 from tests.checks.consistency.many_sessions import ORACLES, draw
 from tests.checks.consistency.programs import Call, program, trace_of, trace_of_calls
 from tests.oracle.certificates import refuted
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.execution import Execution
 from tracekit.registry import checks
 from tracekit.results import Verdict

@@ -9,7 +9,7 @@ import json
 import pytest
 
 from tests.analysis.parts.compare import in_parts
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Options
 from tracekit.results import Violation

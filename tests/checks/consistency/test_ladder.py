@@ -9,7 +9,7 @@ from hypothesis import given
 
 from tests.checks.consistency.programs import program, programs, trace_of
 from tests.oracle.causal import Program
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency import effort, ladder
 from tracekit.errors import TracekitError

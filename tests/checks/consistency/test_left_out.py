@@ -9,7 +9,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from tests.deletions import correct_run, only
+from tests.support.deletions import correct_run, only
 from tracekit.analysis.whole import analyze
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder

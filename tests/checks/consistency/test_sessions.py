@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from tests.checks.consistency.causal.judging import CC, judge
 from tests.checks.consistency.programs import program, programs, trace_of
 from tests.oracle.causal import Op
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.history.models import actions_of, parse_model
 from tracekit.history.operations import operations_of
 from tracekit.history.sessions import AMBIGUOUS, INITIAL, NONE, UNWRITTEN, Sessions, sessions_of

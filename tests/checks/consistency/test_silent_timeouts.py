@@ -12,7 +12,7 @@ import pytest
 
 from tests.analysis.follow.compare import compare
 from tests.analysis.parts.compare import in_parts
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency.abandoned import TIMED_OUT
 from tracekit.report.terminal import render

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from tests.checks.dht.runs import check, trace
-from tests.examples import recording
 from tests.oracle.dht import Row
+from tests.support.examples import recording
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict

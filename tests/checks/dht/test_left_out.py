@@ -11,8 +11,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.checks.dht.runs import run, trace
-from tests.deletions import blank, correct_run, only, selections, shorter, violated, without
-from tests.strategies import examples
+from tests.support.deletions import blank, correct_run, only, selections, shorter, violated, without
+from tests.support.strategies import examples
 from tracekit.trace.trace import Trace
 
 pytestmark = pytest.mark.slow

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from tests.checks.dht.runs import HOSTS, check, run, trace
 from tests.oracle import dht as oracle
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 
 

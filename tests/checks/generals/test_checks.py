@@ -9,9 +9,9 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from tests.deletions import blank, correct_run, selections, shorter, violated, without
 from tests.oracle import generals as oracle
-from tests.strategies import examples
+from tests.support.deletions import blank, correct_run, selections, shorter, violated, without
+from tests.support.strategies import examples
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.trace.builder import TraceBuilder

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit import analyze
 from tracekit.results import CheckResult
 from tracekit.trace.trace import Trace

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.checks.isolation.histories import EXACT, WORKLOADS, compare, drawn
-from tests.selection import Search
-from tests.strategies import examples
+from tests.support.selection import Search
+from tests.support.strategies import examples
 
 
 @pytest.mark.sweep(quick=1)

@@ -13,7 +13,7 @@ import pytest
 
 from benchmarks.transactions import Workload
 from tests.checks.isolation.examples import WRITE_SKEW, history, judged
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit import Recorder, analyze
 from tracekit.checks.isolation.levels import LEVELS
 from tracekit.inputs.whole.one_file import read_trace

@@ -15,7 +15,7 @@ import pytest
 
 from tests.checks.consistency.histories import vacuous
 from tests.checks.isolation.examples import WRITE_SKEW, history, judged
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit import Recorder, analyze
 from tracekit.checks.isolation import rewriting
 from tracekit.results import Verdict

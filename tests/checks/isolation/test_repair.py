@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 from benchmarks.transactions import Workload
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.checks.isolation import repair, strong
 from tracekit.checks.isolation.choices import Choices
 from tracekit.checks.isolation.graph import Graph, Nodes

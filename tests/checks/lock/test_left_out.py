@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.deletions import blank, correct_run, selections, violated, without
-from tests.strategies import examples
+from tests.support.deletions import blank, correct_run, selections, violated, without
+from tests.support.strategies import examples
 
 pytestmark = pytest.mark.slow
 

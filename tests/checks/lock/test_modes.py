@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from tests.checks.lock.events import Row, check, event, in_order
 from tests.inputs.read.drafts.logs import drafted, iso, run
 from tests.oracle.lock import writer_not_alone
-from tests.strategies import examples
+from tests.support.strategies import examples
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 

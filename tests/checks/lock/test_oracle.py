@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from tests.checks.lock.events import check
 from tests.oracle import lock as oracle
 from tests.oracle.order import happens_before, message_edges
-from tests.strategies import examples, with_seq
+from tests.support.strategies import examples, with_seq
 
 Row = dict[str, Any]
 SERVERS = ("n1", "n2")

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.checks.partition.runs import run, trace
-from tests.deletions import blank, selections, shorter, violated, without
-from tests.strategies import examples
+from tests.support.deletions import blank, selections, shorter, violated, without
+from tests.support.strategies import examples
 
 SEEDS = st.integers(0, 2**32)
 

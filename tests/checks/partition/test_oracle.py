@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from tests.checks.partition.runs import check, run, trace
 from tests.oracle import partition as oracle
-from tests.strategies import examples
+from tests.support.strategies import examples
 
 RULES = ("one-record", "durability", "order", "ownership")
 

@@ -17,7 +17,7 @@ from tests.checks.paxos.judging import PAXOS, results
 from tests.checks.paxos.machine import PROCESSES, STEPS, Step, as_messages, play, trace_of
 from tests.oracle import paxos as oracle
 from tests.oracle import paxos_evident as evident
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict

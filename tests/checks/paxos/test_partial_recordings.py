@@ -12,8 +12,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.deletions import blank, correct_run, only, parts, selections, shorter, violated, without
-from tests.strategies import examples
+from tests.support.deletions import (
+    blank,
+    correct_run,
+    only,
+    parts,
+    selections,
+    shorter,
+    violated,
+    without,
+)
+from tests.support.strategies import examples
 from tracekit.execution import Execution, Options
 from tracekit.protocols import Simulation, protocols
 from tracekit.registry import checks

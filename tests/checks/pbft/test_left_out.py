@@ -10,8 +10,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.checks.pbft.runs import REPLICAS, simulated
-from tests.deletions import blank, selections, shorter, violated, without
-from tests.strategies import examples
+from tests.support.deletions import blank, selections, shorter, violated, without
+from tests.support.strategies import examples
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from tests.checks.pbft.runs import anything, check, trace
 from tests.oracle import pbft as oracle
-from tests.strategies import examples
+from tests.support.strategies import examples
 
 
 @pytest.mark.slow

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
 from tracekit.report.terminal import render
 from tracekit.results import Verdict

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import Verdict

@@ -8,7 +8,7 @@ from statistics import median
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.examples import found, recording
+from tests.support.examples import found, recording
 from tracekit.checks.leaders.failover import MIN_OUTAGE_NS, OUTAGE_FACTOR, outages
 from tracekit.execution import Execution
 

@@ -11,8 +11,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 import tracekit
-from tests.deletions import correct_run, selections, violated, without
-from tests.strategies import examples
+from tests.support.deletions import correct_run, selections, violated, without
+from tests.support.strategies import examples
 from tracekit.trace.builder import TraceBuilder
 
 

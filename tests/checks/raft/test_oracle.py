@@ -12,8 +12,8 @@ from hypothesis import assume, given
 from tests.checks.raft.judging import RAFT, results
 from tests.checks.raft.machine import PROCESSES, STEPS, Step, play
 from tests.oracle import raft as oracle
-from tests.selection import Search
-from tests.strategies import examples
+from tests.support.selection import Search
+from tests.support.strategies import examples
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict

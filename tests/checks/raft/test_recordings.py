@@ -8,7 +8,7 @@ import pytest
 
 from tests.checks.raft.judging import OWN_EVENTS, results
 from tests.checks.raft.recordings import etcd, pysyncobj
-from tests.corpora import corpus
+from tests.support.corpora import corpus
 from tracekit.results import Verdict
 
 pytestmark = pytest.mark.slow

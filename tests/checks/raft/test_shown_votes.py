@@ -11,8 +11,8 @@ import pyarrow as pa
 import pytest
 
 from tests.analysis.parts.compare import in_parts
-from tests.deletions import correct_run, only
-from tests.examples import recording
+from tests.support.deletions import correct_run, only
+from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
 
 RUN = """

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from tests.inputs.read.formats.tracing.spans import span, trace_of
 from tests.oracle import request as oracle
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.checks.request.path import Timed, critical_path
 from tracekit.checks.request.rules import retried

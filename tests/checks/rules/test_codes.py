@@ -10,7 +10,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from tests.examples import options, recording
+from tests.support.examples import options, recording
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.execution import Execution
 from tracekit.registry import checks

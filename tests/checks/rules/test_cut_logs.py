@@ -15,8 +15,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.deletions import correct_run, only, violated
-from tests.strategies import examples
+from tests.support.deletions import correct_run, only, violated
+from tests.support.strategies import examples
 from tracekit.trace.schema import Kind
 
 FAMILIES = {

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.base.statements import Why
 from tracekit.checks.rules.gaps import (
     ANY_PROCESS,

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.deletions import correct_run, only, violated
-from tests.examples import recording
-from tests.strategies import examples
+from tests.support.deletions import correct_run, only, violated
+from tests.support.examples import recording
+from tests.support.strategies import examples
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.protocols import Simulation, protocols

@@ -7,7 +7,7 @@ import re
 import numpy as np
 import pytest
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.answers import MAYBE, NO, YES

@@ -7,7 +7,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.checks.rules.past import Past
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution

@@ -13,7 +13,7 @@ import pytest
 from tests.checks.contract import assert_well_formed
 from tests.checks.paxos.machine import trace_of
 from tests.checks.smr.runs import SMR, copies, results
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict

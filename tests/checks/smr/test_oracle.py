@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from tests.checks.paxos.machine import trace_of
 from tests.checks.smr.runs import SMR, Row, copies, results
 from tests.oracle import smr as oracle
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict
 

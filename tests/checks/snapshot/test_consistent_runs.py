@@ -16,9 +16,9 @@ from hypothesis import strategies as st
 from tests.analysis.follow import compare as following
 from tests.analysis.parts.compare import compare, outcomes, random_rows
 from tests.checks.snapshot.executions import Bank, Row, trace
-from tests.deletions import correct_run, parts, selections, without
 from tests.oracle import global_states as oracle
-from tests.strategies import examples
+from tests.support.deletions import correct_run, parts, selections, without
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution, Options
 from tracekit.protocols import Simulation, protocols

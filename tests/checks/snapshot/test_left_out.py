@@ -12,8 +12,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.deletions import blank, correct_run, only, selections, violated, without
-from tests.strategies import examples
+from tests.support.deletions import blank, correct_run, only, selections, violated, without
+from tests.support.strategies import examples
 from tracekit.trace.trace import Trace
 
 PROTOCOLS = st.sampled_from(["chandy-lamport", "lai-yang"])

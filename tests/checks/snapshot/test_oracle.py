@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 
 from tests.checks.snapshot.executions import Colored, Marked, execution, trace
 from tests.oracle import snapshot as oracle
-from tests.selection import Search
-from tests.strategies import examples
+from tests.support.selection import Search
+from tests.support.strategies import examples
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict

@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 import tracekit
-from tests import samples
 from tests.analysis.parts.verdicts import both, written
-from tests.deletions import correct_run, only
+from tests.support import samples
+from tests.support.deletions import correct_run, only
 from tracekit.inputs.whole.one_file import read_trace
 
 CHECK = "snapshot.chandy-lamport"

@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
 
 Event = dict[str, object]

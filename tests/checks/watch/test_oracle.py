@@ -11,10 +11,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.examples import recording
 from tests.oracle import watch as oracle
 from tests.oracle.watch import Step, Watch
-from tests.strategies import examples
+from tests.support.examples import recording
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 
 KEYS = st.sampled_from(["a", "ab", "b"])

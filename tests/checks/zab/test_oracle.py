@@ -9,9 +9,9 @@ from random import Random
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.examples import recording
 from tests.oracle import zab as oracle
-from tests.strategies import examples
+from tests.support.examples import recording
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 
 PAIRS = st.lists(st.tuples(st.integers(1, 6), st.integers(0, 1)), min_size=1, max_size=6)

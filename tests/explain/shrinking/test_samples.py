@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.samples import result_of
+from tests.support.samples import result_of
 from tracekit.analysis.blame.ranking import causes_first
 
 pytestmark = pytest.mark.slow

@@ -14,7 +14,6 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.case_manifests import CASES
 from tests.docs.mapping_examples import EXAMPLES
 from tests.inputs.chunked.support import (
     as_choices,
@@ -26,6 +25,7 @@ from tests.inputs.chunked.support import (
     random_cuts,
 )
 from tests.inputs.read.mappings.tables import HEADER, mapping
+from tests.support.case_manifests import CASES
 from tracekit.cli.main import main
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader, jepsen, read_in_chunks

@@ -16,8 +16,8 @@ from tests.analysis.follow.files import Reader, follow_files
 from tests.analysis.follow.logs import END, append, rounds
 from tests.inputs.forms import PACKERS, tar, zipped
 from tests.inputs.support import run, save
-from tests.platforms import needs_unix
-from tests.s3_server import serve_s3
+from tests.support.platforms import needs_unix
+from tests.support.s3_server import serve_s3
 from tracekit.analysis.follow.sources import Feed
 from tracekit.analysis.parts.estimate import file_bytes
 from tracekit.cli.follow import log_names

@@ -12,10 +12,10 @@ import pyarrow.parquet as pq
 import pytest
 
 import tracekit
-from tests.damages import text_of
 from tests.inputs.forms import wrapped
 from tests.inputs.read.logs import LOGS
 from tests.inputs.support import CALLS, ROLES, events, run, save
+from tests.support.damages import text_of
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 

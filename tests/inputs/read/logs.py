@@ -12,10 +12,10 @@ from pathlib import Path
 from random import Random
 from typing import Any, NamedTuple
 
-from tests.damages import Line, text_of
 from tests.inputs.read.formats.etcd.robustness import get, put
 from tests.inputs.read.formats.raft_states.printing import STARTS, print_script
 from tests.inputs.read.formats.tracing import spans
+from tests.support.damages import Line, text_of
 
 
 class Log(NamedTuple):

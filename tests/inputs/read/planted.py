@@ -17,8 +17,8 @@ from random import Random
 from tempfile import TemporaryDirectory
 
 import tracekit
-from tests.damages import DAMAGES, Line
 from tests.inputs.read.logs import LOGS, Log
+from tests.support.damages import DAMAGES, Line
 
 CAN_FAIL = [name for name, log in LOGS.items() if log.can_fail]
 PASSED, VIOLATED, REFUSED, UNKNOWN = range(4)

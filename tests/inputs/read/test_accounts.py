@@ -16,13 +16,13 @@ import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, TracesData
 
 import tracekit
-from tests.damages import DAMAGES, FOREIGN, Line, foreign_lines, garble, text_of
 from tests.inputs.read import planted
 from tests.inputs.read.formats import sessions
 from tests.inputs.read.formats.etcd.files import FAULTS
 from tests.inputs.read.formats.tracing import spans
 from tests.inputs.read.formats.zookeeper_files import TXNLOG, transactions, txnlog
 from tests.inputs.read.logs import LOGS, Log
+from tests.support.damages import DAMAGES, FOREIGN, Line, foreign_lines, garble, text_of
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.recognize.catalog import formats

@@ -14,11 +14,11 @@ from random import Random
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, TracesData
 
-from tests.damages import text_of
 from tests.inputs.read.formats import sessions
 from tests.inputs.read.formats.etcd.files import FAULTS
 from tests.inputs.read.formats.zookeeper_files import TXNLOG, transactions, txnlog
 from tests.inputs.read.logs import LOGS
+from tests.support.damages import text_of
 from tracekit.inputs.recognize.catalog import find_format, format_of_folder, formats, formats_for
 from tracekit.inputs.recognize.signatures import SIGNATURES
 from tracekit.registry import _import_all

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from tests.oracle import cuts as all_cuts
 from tests.oracle import order
 from tests.oracle import predicates as oracle
-from tests.strategies import PROCESSES, examples, executions, recordings, trace_of, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, recordings, trace_of, with_seq
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.kernels import engine

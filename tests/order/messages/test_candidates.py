@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from tests.oracle import candidates as oracle
 from tests.oracle import order
-from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, trace_of, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.order.messages.candidates import Candidates

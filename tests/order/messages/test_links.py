@@ -13,7 +13,7 @@ from click.testing import CliRunner
 import tracekit
 from benchmarks.links import REMOVED, heartbeats, score, simulate, strip
 from tests.analysis.parts.compare import compare, outcomes
-from tests.strategies import PROCESSES, trace_of, with_seq
+from tests.support.strategies import PROCESSES, trace_of, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.execution import Execution

@@ -7,7 +7,7 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.strategies import PROCESSES, examples, with_seq
+from tests.support.strategies import PROCESSES, examples, with_seq
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
 from tracekit.trace.builder import TraceBuilder

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.oracle import physical as oracle
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.order.physical_clocks.drift import Pair, Readings

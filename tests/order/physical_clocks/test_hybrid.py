@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from tests.oracle import order
 from tests.oracle.hybrid import Recorder, Stamp, stamps
-from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
+from tests.support.strategies import PROCESSES, examples, executions, trace_of, with_seq
 from tracekit.execution import Execution
 from tracekit.order.physical_clocks.hybrid import HybridError, hybrid_errors, largest_causes
 

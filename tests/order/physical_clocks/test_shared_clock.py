@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 
 import tracekit
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.execution import Execution, Options
 from tracekit.order.physical_clocks.shared_clock import Basis, compare_clocks
 from tracekit.results import CheckResult, Verdict

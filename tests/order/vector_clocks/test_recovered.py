@@ -13,10 +13,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.corpora import corpus
 from tests.oracle import clocks
 from tests.oracle import order as oracle
-from tests.strategies import PROCESSES, examples, executions, with_seq
+from tests.support.corpora import corpus
+from tests.support.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.execution import Execution
 from tracekit.inputs.recognize.catalog import formats
 from tracekit.kernels import engine

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.manual import blocks, commands
 from tests.report.ci.conftest import ROOT, analyze, write
+from tests.support.manual import blocks, commands
 from tracekit.analysis.config_file import KEYS, find_config
 
 PAGE = (ROOT / "docs/guides/ci.md").read_text()

@@ -19,7 +19,7 @@ from tests.checks.consistency.causal.judging import (
 )
 from tests.checks.consistency.programs import program, programs, rows_of, trace_of
 from tests.oracle.causal import Op, Program, is_cc, is_ccv, is_cm
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.checks.consistency.causal.order import ALL, chains_of, chains_with_clocks, lists
 from tracekit.checks.consistency.causal.saturation import saturate
 from tracekit.execution import Budget, Execution

@@ -8,7 +8,7 @@ from hypothesis import given
 from tests.checks.consistency.causal.judging import FIGURE_2, check_witness, judge
 from tests.checks.consistency.programs import program, programs, trace_of
 from tests.oracle.causal import Op, is_pram
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.results import Verdict
 
 PRAM = "consistency.pram"

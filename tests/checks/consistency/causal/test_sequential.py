@@ -15,7 +15,7 @@ from tests.checks.consistency.causal.judging import FIGURE_2, check_witness, jud
 from tests.checks.consistency.many_sessions import draw
 from tests.checks.consistency.programs import program, program_of, programs, trace_of
 from tests.oracle.causal import Op, Program, is_sequential
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.checks.consistency.causal.order import ALL, chains_with_clocks
 from tracekit.checks.consistency.causal.saturation import saturate
 from tracekit.checks.consistency.causal.sequential_search import Search

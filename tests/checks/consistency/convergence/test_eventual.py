@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from tests.checks.consistency.programs import program, programs, trace_of
 from tests.oracle.causal import Op
 from tests.oracle.eventual import converged, states_converge
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.checks.consistency.convergence.eventual import eventual
 from tracekit.checks.consistency.convergence.strong_eventual import strong_eventual
 from tracekit.execution import Execution, Options

@@ -9,7 +9,7 @@ from itertools import product
 from pathlib import Path
 
 from tests.oracle.linearizability import Op, linearizable
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.analysis.whole import analyze
 from tracekit.inputs.read.mappings.reader import read_mapped
 from tracekit.results import CheckResult

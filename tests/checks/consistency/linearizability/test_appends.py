@@ -18,7 +18,7 @@ from tests.oracle.linearizability import (
     linearizable_object,
 )
 from tests.oracle.objects import log
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.checks.consistency.linearizability import appends as chains
 from tracekit.checks.consistency.linearizability.check import linearizable as check
 from tracekit.checks.consistency.linearizability.search import exhaustive

@@ -16,11 +16,11 @@ from hypothesis import strategies as st
 from tests.checks.consistency.histories import cells_of_ops, trace_of
 from tests.checks.consistency.linearizability.judging import judge
 from tests.checks.consistency.many import judged, wrong_object
-from tests.corpora import corpus, manifest
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
-from tests.selection import Search
-from tests.strategies import examples
+from tests.support.corpora import corpus, manifest
+from tests.support.selection import Search
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency.linearizability.containers import distinct
 from tracekit.checks.consistency.linearizability.search import exhaustive

@@ -14,7 +14,7 @@ from tests.checks.consistency.histories import OBJECT_CALLS, cells_of_ops, objec
 from tests.checks.consistency.many import FAMILIES, draw, judged
 from tests.oracle.linearizability import Op, apply, linearizable, linearizable_object, precedes
 from tests.oracle.objects import OBJECTS
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.checks.consistency.linearizability.search.core import core_of
 from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MEMORY, Stuck, Sweep
 from tracekit.execution import Budget

@@ -16,9 +16,9 @@ from hypothesis import strategies as st
 
 from tests.checks.consistency.histories import histories, trace_of
 from tests.checks.consistency.linearizability.judging import judge, relevant
-from tests.corpora import corpus, manifest, verdict_of
 from tests.oracle.linearizability import Op
-from tests.strategies import examples
+from tests.support.corpora import corpus, manifest, verdict_of
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.base.pages import HEADINGS
 from tracekit.checks.consistency.linearizability.search import sweep

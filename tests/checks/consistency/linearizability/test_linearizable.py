@@ -21,7 +21,7 @@ from tests.checks.consistency.histories import (
 )
 from tests.checks.consistency.linearizability.judging import judge, relevant
 from tests.oracle.linearizability import Op, explains, linearizable
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.checks.consistency.findings import Undecided
 from tracekit.checks.consistency.linearizability.search import exhaustive, refinement
 from tracekit.checks.consistency.linearizability.search.sweep import Precision, Sweep

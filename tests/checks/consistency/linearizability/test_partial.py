@@ -13,7 +13,7 @@ from tests.checks.consistency.histories import cells_of_ops, object_history, tex
 from tests.checks.consistency.linearizability.judging import judge
 from tests.checks.consistency.linearizability.transitions import follows
 from tests.oracle.linearizability import Op
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.checks.consistency.linearizability.search import exhaustive, sweep
 from tracekit.checks.consistency.linearizability.search.timeline import timeline
 from tracekit.execution import Budget

@@ -14,7 +14,7 @@ from tests.checks.consistency.histories import cells_of_ops, object_history, tra
 from tests.checks.consistency.many import judged
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.checks.consistency.findings import Broken, Undecided
 from tracekit.checks.consistency.linearizability.repeated import queues, stacks
 from tracekit.execution import Budget

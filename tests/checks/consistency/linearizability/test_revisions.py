@@ -13,7 +13,7 @@ import pytest
 from tests.checks.consistency.histories import by_definition, empty, text
 from tests.checks.consistency.linearizability.transitions import register
 from tests.oracle.linearizability import Op, explains_object, linearizable_object, precedes
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.checks.consistency.linearizability.check import linearizable as check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict

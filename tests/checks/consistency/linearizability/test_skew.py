@@ -14,7 +14,7 @@ from tests.checks.consistency.histories import ANSWERED, by_definition, empty, t
 from tests.checks.consistency.linearizability.transitions import register
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
-from tests.selection import Search
+from tests.support.selection import Search
 from tracekit.checks.consistency.linearizability.check import linearizable as check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict

@@ -15,7 +15,7 @@ from tests.checks.consistency.programs import program, programs, trace_of
 from tests.checks.consistency.sessions.guarantees import CHECKS
 from tests.oracle.causal import Op, Program
 from tests.oracle.sessions import satisfiable
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.checks.consistency.session_checks import (
     monotonic_reads,
     monotonic_writes,

@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.oracle.staleness import Timed, behind, least_k
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.base.words import duration
 from tracekit.checks.consistency.staleness import measure

@@ -12,7 +12,7 @@ from itertools import product
 from random import Random
 from typing import Any, NamedTuple
 
-from tests.damages import Line
+from tests.support.damages import Line
 
 STARTS = (datetime(2026, 3, 4, 10, 0, 0), datetime(2025, 12, 31, 23, 59, 58, 500_000))
 

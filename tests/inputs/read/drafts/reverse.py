@@ -20,9 +20,9 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 import tracekit
-from tests import damages
-from tests.damages import Line
 from tests.inputs.read.drafts.planted import Log, logs
+from tests.support import damages
+from tests.support.damages import Line
 from tracekit.errors import TracekitError
 
 

@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 
 from tests.inputs.read.fuzz import damaged, survives
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
 from tracekit.inputs.read.formats.ccf_raft_trace import FORMAT

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 
 from tests.checks.raft.judging import results
-from tests.corpora import corpus
 from tests.inputs.read.fuzz import damaged, survives
-from tests.strategies import examples
+from tests.support.corpora import corpus
+from tests.support.strategies import examples
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.read.formats.etcd_raft.trace import FORMAT

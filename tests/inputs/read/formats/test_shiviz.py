@@ -13,9 +13,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.corpora import corpus, manifest
 from tests.inputs.read.fuzz import damaged, survives
 from tests.oracle.causal_edges import causal_edges
+from tests.support.corpora import corpus, manifest
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse import vector_clocks
 from tracekit.inputs.parse.regex import matches

@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 from hypothesis import HealthCheck, given, settings
 
-from tests.corpora import corpus
 from tests.inputs.read.fuzz import damaged, survives
+from tests.support.corpora import corpus
 from tracekit import analyze
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.formats.tlc_ndjson import FORMAT

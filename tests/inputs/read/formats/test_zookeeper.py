@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from tests.inputs.read.formats.zookeeper_files import ENSEMBLE, FIRST, TXNLOG, transactions, txnlog
 from tests.inputs.read.fuzz import damaged, survives
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.grouping import group_into_runs

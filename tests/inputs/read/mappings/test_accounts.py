@@ -12,8 +12,8 @@ import pyarrow as pa
 import pytest
 
 import tracekit
-from tests.damages import Line, text_of
 from tests.inputs.read.logs import LOGS, OPERATION, Log, as_row, calls, clock
+from tests.support.damages import Line, text_of
 from tracekit.api.result import Result
 from tracekit.base.spelling import is_near_miss
 from tracekit.errors import TracekitError

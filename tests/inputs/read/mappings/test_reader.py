@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, given, settings
 
-from tests.corpora import corpus
 from tests.inputs.read.fuzz import damaged, survives
 from tests.inputs.read.mappings.support import fields, read
+from tests.support.corpora import corpus
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.corpora import corpus
+from tests.support.corpora import corpus
 from tracekit.execution import Execution, Options
 from tracekit.inputs.read.formats.shiviz import FORMAT as SHIVIZ
 from tracekit.inputs.read.mappings.reader import read_mapped

@@ -10,7 +10,7 @@ from hypothesis import given
 
 from tests.inputs.read.formats.etcd.robustness import Call, get, put, txn
 from tests.inputs.read.fuzz import damaged, survives
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.formats.etcd.robustness import FORMAT

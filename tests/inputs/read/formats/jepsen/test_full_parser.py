@@ -7,7 +7,7 @@ import re
 import numpy as np
 import pytest
 
-from tests.corpora import CORPORA, WANTED
+from tests.support.corpora import CORPORA, WANTED
 from tracekit.inputs.open.pieces import Text
 from tracekit.inputs.parse import edn
 from tracekit.inputs.parse.json.columns import JsonColumn

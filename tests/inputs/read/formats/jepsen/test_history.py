@@ -13,8 +13,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.corpora import corpus
 from tests.inputs.read.fuzz import damaged, survives
+from tests.support.corpora import corpus
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.parse.json.columns import Source

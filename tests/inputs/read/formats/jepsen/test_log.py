@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, given, settings
 
-from tests.corpora import corpus
 from tests.inputs.read.fuzz import damaged, survives
+from tests.support.corpora import corpus
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.formats.jepsen.log import FORMAT
 from tracekit.inputs.whole.one_file import read_traces

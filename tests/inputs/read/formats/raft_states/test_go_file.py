@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.manual import ROOT
+from tests.support.manual import ROOT
 from tracekit.trace.origins.runner_tests import marked_test
 
 pytestmark = [

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans
 
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.inputs.read.formats.tracing import messages, otlp
 from tracekit.inputs.read.formats.tracing.messages import Field, JsonMessages, ProtobufMessages
 from tracekit.kernels import engine

@@ -12,7 +12,7 @@ from hypothesis import HealthCheck, given
 from hypothesis import strategies as st
 
 from tests.inputs.read.fuzz import damaged, mistyped, survives
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.execution import Execution
 from tracekit.inputs.read.formats.tracing.perfetto import FORMAT
 from tracekit.inputs.whole.one_file import read_trace

@@ -13,11 +13,11 @@ from google.protobuf.json_format import MessageToJson
 from hypothesis import HealthCheck, example, given
 from hypothesis import strategies as st
 
-from tests.corpora import corpus
 from tests.inputs.read.formats.tracing.otlp_request import REQUEST, SPANS
 from tests.inputs.read.formats.tracing.spans import KINDS, WRITERS, events, otlp, span, trace_of
 from tests.inputs.read.fuzz import damaged, mistyped, survives
-from tests.strategies import examples
+from tests.support.corpora import corpus
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.errors import TracekitError

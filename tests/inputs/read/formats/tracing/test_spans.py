@@ -23,7 +23,7 @@ from tests.inputs.read.formats.tracing.spans import (
     zipkin_v2,
 )
 from tests.inputs.read.fuzz import damaged, survives
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.formats.tracing import json_records, otlp_json

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import HealthCheck, given
 
 from tests.inputs.read.fuzz import damaged, survives
-from tests.strategies import examples
+from tests.support.strategies import examples
 from tracekit.execution import Execution
 from tracekit.inputs.read.formats.tracing.span_files import merge_traced
 from tracekit.inputs.read.formats.tracing.traceparent import FORMAT

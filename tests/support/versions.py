@@ -1,6 +1,6 @@
 """Runs tests in a fresh environment, with the lowest or the newest version of each dependency.
 
-python -m tests.versions lowest|newest FOLDER [ARGUMENTS OF PYTEST]
+python -m tests.support.versions lowest|newest FOLDER [ARGUMENTS OF PYTEST]
 
 The environment has the Python that runs this script. The newest libraries need the newest Python.
 """
@@ -14,7 +14,7 @@ import tomllib
 import venv
 from pathlib import Path
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 QUICK = """
     tests/trace/test_parquet.py tests/kernels tests/explain/queries tests/exports
     tests/inputs/find/test_tables.py tests/inputs/read/mappings/test_reader.py

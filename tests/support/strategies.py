@@ -22,7 +22,7 @@ ANY_MESSAGES = st.none() | st.integers(0, 5)
 ANY_PEERS = st.none() | ANY_PROCESSES
 
 EXAMPLES = "TRACEKIT_EXAMPLES"
-"""The environment variable by which `tests.search` says how many examples a comparison takes."""
+"""The environment variable by which `tests.support.search` says how many examples a comparison takes."""
 
 
 def examples(usual: int, **more: Any) -> settings:

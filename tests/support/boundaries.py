@@ -4,7 +4,7 @@
 
     # Two leaders in different terms are fine.                  what the case shows
     --complete                                                  options, if any
-    n1 raft.become_leader raft.term=1                           events, as in tests/examples.py
+    n1 raft.become_leader raft.term=1                           events, as in tests/support/examples.py
     n2 raft.become_leader raft.term=2
     ----
     holds                                                       the expected result
@@ -32,10 +32,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import tracekit
-from tests.examples import recording
+from tests.support.examples import recording
 from tracekit.base.statements import facts_of
 
-TESTS = Path(__file__).parent
+TESTS = Path(__file__).parents[1]
 
 
 @dataclass(frozen=True)

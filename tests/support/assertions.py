@@ -75,9 +75,13 @@ def install():
 
     rewrite.rewrite_asserts = mark_and_rewrite
     # Code that was cached without marks, or with other ones, must not be used.
-    version = zlib.crc32(Path(__file__).read_bytes())
+    version = zlib.crc32(Path(__file__).read_bytes() + MARK.encode())
     rewrite.PYC_TAIL = f".{version:x}{rewrite.PYC_TAIL}"
-    helpers = pkgutil.iter_modules([str(Path(__file__).parent)], f"{__package__}.")
+    support = Path(__file__).parent
+    helpers = [
+        *pkgutil.iter_modules([str(support.parent)], f"{support.parent.name}."),
+        *pkgutil.iter_modules([str(support)], f"{__package__}."),
+    ]
     pytest.register_assert_rewrite(*(one.name for one in helpers if one.name not in sys.modules))
     is_installed = True
 

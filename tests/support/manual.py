@@ -1,7 +1,7 @@
 """Follows a page of the manual as a reader would: saves its files, runs its code, and compares the
 output it shows.
 
-``python -m tests.manual PAGE...`` updates output that has changed. Read the difference before you
+``python -m tests.support.manual PAGE...`` updates output that has changed. Read the difference before you
 commit it.
 
 The blocks of a page run in order, in one empty folder with a copy of ``docs/examples`` and a link
@@ -32,7 +32,7 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import NamedTuple
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r'^```(\w*)(?: title="(.*)")?\n((?:.*\n)*?)```$', re.MULTILINE)
 PYTHON = ("python", "pycon")
 RUNNABLE = ("sh", "console", *PYTHON)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-CORPORA = Path(__file__).parents[1] / "../shared/corpora"
+CORPORA = Path(__file__).parents[2] / "../shared/corpora"
 WANTED = CORPORA.parent / "wanted/corpora"
 
 NOTHING_TO_CHECK = {

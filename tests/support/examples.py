@@ -6,7 +6,7 @@ text and its finding.
     n1 send raft.append_entries  message=7 peer=n2              a kind other than internal stands before the name
     --never 'up["n1"]'                                          an option of the analysis, as on the command line
 
-``python -m tests.examples [FAMILY...]`` writes into the pages what the checks find today: read the
+``python -m tests.support.examples [FAMILY...]`` writes into the pages what the checks find today: read the
 difference.
 """
 
@@ -90,7 +90,7 @@ def found(name: str, events: str) -> str:
 
 def main(*families: str) -> None:
     """Writes today's findings into the pages of some families, or of all."""
-    for path in sorted((Path(__file__).parents[1] / "docs/reference/checks").glob("*.md")):
+    for path in sorted((Path(__file__).parents[2] / "docs/reference/checks").glob("*.md")):
         if families and path.stem not in families:
             continue
         text = path.read_text("utf-8")

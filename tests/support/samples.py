@@ -11,7 +11,7 @@ from pathlib import Path
 
 import tracekit
 
-FOLDER = Path(__file__).parents[1] / "sample_traces"
+FOLDER = Path(__file__).parents[2] / "sample_traces"
 NAMES = sorted(path.stem for path in FOLDER.glob("*.parquet"))
 MANIFEST = {
     Path(entry["path"]).stem: entry

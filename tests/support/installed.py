@@ -1,6 +1,6 @@
 """Checks that an installed tracekit needs nothing from a checkout.
 
-``python tests/installed.py`` installs the wheel and the last commit's git URL, each in a fresh
+``python tests/support/installed.py`` installs the wheel and the last commit's git URL, each in a fresh
 environment, and checks both. It takes a few minutes. The test suite also installs in both ways,
 but borrows the dependencies.
 """
@@ -20,7 +20,7 @@ from collections.abc import Iterator
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 
 
 def build_wheel(folder: Path, *options: str) -> Path:

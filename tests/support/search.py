@@ -1,8 +1,8 @@
 """Random search for what the ordinary tests do not draw: every comparison with an oracle, with new
 examples each time.
 
-    python -m tests.search                                 all comparisons, 1,000 examples each
-    python -m tests.search tests/checks/raft --examples 100000    some of them, for longer
+    python -m tests.support.search                                 all comparisons, 1,000 examples each
+    python -m tests.support.search tests/checks/raft --examples 100000    some of them, for longer
 
 Takes pytest's arguments as well. What is found is printed as small as it gets, and becomes a fixed
 example of its test.
@@ -16,7 +16,7 @@ import sys
 
 import pytest
 
-from tests.strategies import EXAMPLES
+from tests.support.strategies import EXAMPLES
 
 
 def main() -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import tomllib
 from pathlib import Path
 
-FOLDERS = [Path(__file__).parent / "cases", Path(__file__).parent / "released/stored"]
+FOLDERS = [Path(__file__).parents[1] / "cases", Path(__file__).parents[1] / "released/stored"]
 CASES = [
     case | {"folder": folder / case["folder"]}
     for folder in FOLDERS
