@@ -12,7 +12,9 @@ import pytest
 
 import tracekit as library
 from tracekit.inputs.find.samples import samples
+from tracekit.report.plain_words import reword
 from tracekit.report.terminal import render
+from tracekit.trace.provenance.guesses import guesses_among
 
 WAITING = """
 import sys, time
@@ -71,8 +73,9 @@ def test_only_a_routine_guess_is_left_out_of_a_pass():
     guesses = [guess["chosen"] for guess in result.to_json()["guesses"]]
     assert result and guesses
     assert all(guess in " ".join(render(result, verbose=True).split()) for guess in guesses)
-    left_out = [guess for guess in guesses if guess not in " ".join(render(result).split())]
-    assert left_out == ["the recording is complete"]
+    shown = " ".join(render(result).split())
+    left_out = [one for one in guesses_among(result.rests_on) if reword(one) not in shown]
+    assert [guess.chosen for guess in left_out] == ["the recording is complete"]
 
 
 @pytest.mark.slow

@@ -397,7 +397,7 @@ def _unmet_claims(
         if not checks:
             why = Statement(
                 Why.UNKNOWN_CLAIM,
-                "the run claims to pass this check, but this version of tracekit has no such check",
+                "the file lists this check as required, but this version of tracekit has no such check",
             )
             yield CheckResult(check=claim, required=True, reasons=(why,))
         elif families.isdisjoint(map(_family, checks)) and not all(map(run.may_not_decide, checks)):

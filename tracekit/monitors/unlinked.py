@@ -18,7 +18,7 @@ from tracekit.monitors.events import Event
 from tracekit.monitors.rules import Broken, Rule
 
 ADVICE = (
-    "describe the messages between them with `send` and `receive`; "
+    "log the messages between them, and describe them with `send` and `receive`; "
     "or, if their clocks agree, compare `event.time_ns` in the monitor"
 )
 

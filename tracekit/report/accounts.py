@@ -11,10 +11,18 @@ from dataclasses import replace
 from itertools import groupby
 
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.verdicts.doubts import fork_of
 from tracekit.base.line_options import OPTION
 from tracekit.base.statements import Assumed, code_of, facts_of
 from tracekit.base.words import as_sentence, clean, count, listed
 from tracekit.report.finding import LABEL, labelled_block
+from tracekit.report.plain_words import (
+    CALLS_BY_LINES,
+    END_UNMARKED,
+    EVENTS_BY_LINES,
+    reword,
+    reword_assumptions,
+)
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import (
     DRAFTED,
@@ -78,13 +86,11 @@ def describe_accounts(
         lines += [_describe_shape("may matter", shape) for shape in shown]
         lines += [_describe_shape("not used", shape) for shape in harmless[:SHOWN_HARMLESS]]
         if len(shapes) > len(shown):
-            lines.append(
-                f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them"
-            )
+            more = count(len(shapes) - len(shown), "more kind")
+            lines.append(f"{more} of line may matter; -v lists them")
         if len(harmless) > SHOWN_HARMLESS:
-            lines.append(
-                f"and {count(len(harmless) - SHOWN_HARMLESS, 'other shape')} that no check needs"
-            )
+            more = count(len(harmless) - SHOWN_HARMLESS, "other kind")
+            lines.append(f"and {more} of line that no check needs")
         dismissals += [shape.dismiss for shape in shown if shape.dismiss]
     unsaid = [one for one in dict.fromkeys(dismissals) if not any(one in step for step in advice)]
     if unsaid:
@@ -93,7 +99,7 @@ def describe_accounts(
         *lines,
         *_describe_templates([one for one in accounts if lists_templates or not one.is_described]),
         *_describe_unmatched(accounts, verbose),
-        *_notes(accounts),
+        *(note if verbose else reword(note) for note in _notes(accounts)),
     ]
 
 
@@ -115,7 +121,7 @@ def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
             yield clean(f"    {use.place}  {use.understood}")
     guessed = joint_uses(account for account in accounts if account.reader == DRAFTED)
     if guessed:
-        yield "as guessed:"
+        yield "guessed templates:"
     yield from (clean(f"{use.count:,} × {use.line}") for use in guessed if use.count)
 
 
@@ -162,7 +168,8 @@ def _sum(accounts: Sequence[Account]) -> Account:
 
 
 def _totals(account: Account) -> str:
-    head = f"{account.source} {'with' if account.reader == OPTION else 'as'} {account.reader}"
+    reader = "guessed" if account.reader == DRAFTED else account.reader
+    head = f"{account.source} {'with' if reader == OPTION else 'as'} {reader}"
     total = count(account.total, account.unit)
     if account.used == account.total:
         return f"{head}: {'all ' if account.total > 1 else ''}{total}"
@@ -172,8 +179,8 @@ def _totals(account: Account) -> str:
     if account.not_understood and account.is_described:
         parts.append(f"{account.not_understood:,} not matched")
     elif account.not_understood:
-        shapes = f" ({count(len(account.shapes), 'shape')})" if account.shapes else ""
-        parts.append(f"{account.not_understood:,} not understood{shapes}")
+        kinds = f" ({count(len(account.shapes), 'kind')})" if account.shapes else ""
+        parts.append(f"{account.not_understood:,} not understood{kinds}")
     return f"{head}: {total} = {', '.join(parts)}"
 
 
@@ -236,7 +243,8 @@ def _read_block(result: RunResult, verbose: bool, width: int, lists_templates: b
     )
     dismissals = {shape.dismiss for account in accounts for shape in account.shapes}
     templates = {clean(line) for line in lines if re.match(r"[\d,]+ × ", line)}
-    return labelled_block("READ", lines, width, dismissals | templates)
+    commands = {clean(line) for line in lines if ": tracekit convert " in line}
+    return labelled_block("READ", lines, width, dismissals | templates | commands)
 
 
 def describe_cuts(result: RunResult) -> list[str]:
@@ -260,12 +268,25 @@ def describe_cuts(result: RunResult) -> list[str]:
 
 def _assumptions(result: RunResult, verbose: bool) -> list[str]:
     """What the verdicts assume, with the choices of a draft in one phrase."""
-    phrases = list(result.rests_on) if verbose else _select_telling(result)
+    if not verbose:
+        return reword_assumptions(_select_telling(result), has_own_index=_has_own_index(result))
+    phrases = list(result.rests_on)
     drafted = {guess: guess.chosen for guess in guesses_among(phrases) if "drafted" in guess.facts}
     others = [phrase for phrase in phrases if phrase not in drafted]
     if not drafted:
         return others
     return [f"in the drafted mapping, {', '.join(drafted.values())}", *others]
+
+
+def _has_own_index(result: RunResult) -> bool:
+    """Whether the user knows `index` as a field of the input."""
+    is_by_lines = any(
+        reword(one).startswith((EVENTS_BY_LINES, CALLS_BY_LINES)) for one in result.rests_on
+    )
+    chosen = {facts_of(one).get("drafted") for one in result.rests_on}
+    is_guessed = any(account.reader == DRAFTED for account in result.trace.accounts)
+    is_described = any(account.is_described for account in result.trace.accounts)
+    return "index" in chosen or not (is_by_lines or is_guessed or is_described)
 
 
 def _select_telling(result: RunResult) -> list[str]:
@@ -282,10 +303,21 @@ def _select_telling(result: RunResult) -> list[str]:
     if result.verdict is Verdict.HOLDS:
         left_out.update(filter(_is_recorded, result.rests_on))
 
+    if result.verdict is Verdict.UNKNOWN:
+        left_out.add(END_UNMARKED)  # A reason says so where it matters.
+        left_out.update(_spelled_out(result))
+
     routine: tuple[str, ...] = ROUTINE
     if result.verdict is not Verdict.VIOLATED:
         routine += ROUTINE_UNLESS_VIOLATED
     return [one for one in result.rests_on if one not in left_out and not one.startswith(routine)]
+
+
+def _spelled_out(result: RunResult) -> list[Guess]:
+    """The guesses that the reasons for UNKNOWN have already named."""
+    reasons = (reason for check in result.required for reason in check.reasons)
+    named = {fork.chosen for fork in map(fork_of, reasons) if fork}
+    return [guess for guess in guesses_among(result.rests_on) if guess.chosen in named]
 
 
 def _is_recorded(assumption: str) -> bool:

@@ -109,11 +109,6 @@ def faults(result: RunResult) -> str:
     return ", ".join(filter(None, phrases))
 
 
-def undecided(result: RunResult) -> list[str]:
-    """The checks that were only measured, and that the recording cannot decide."""
-    return [c.check for c in result.checks if not c.required and c.verdict is Verdict.UNKNOWN]
-
-
 def _family(check: CheckResult) -> str:
     return check.check.partition(".")[0]
 

@@ -30,7 +30,6 @@ from tracekit.report.measurements import (
     faults,
     measured,
     notable,
-    undecided,
 )
 from tracekit.results import CheckResult, Verdict, Violation, finding
 from tracekit.trace.run import PROGRESS
@@ -39,6 +38,8 @@ from tracekit.trace.trace import SetAside, SkipKind, skip_kind
 WIDTH = 100
 MAX_LINES = 35
 """If the output would be longer, only the first violation is shown in full."""
+UNKNOWN_LINES = 18
+"""What an UNKNOWN may take, before the blank line and the closing line of the command."""
 FAMILY = 13
 SHOWN_VIOLATIONS = 3
 HEALTHY_LINES = 8
@@ -68,11 +69,26 @@ def render(
     """
     if not verbose:
         result = narrow_to_decided(result)
+    if not verbose and result.verdict is Verdict.UNKNOWN:
+        text = _shortest_unknown(result, style, width, lists_templates)
+        return _with_logs(text, result, width, verbose)
     assumptions = assumptions_block(result, verbose, width, lists_templates or verbose)
     text = _text(result, assumptions, style, width, verbose, brief=False)
     if not verbose and result.verdict is Verdict.VIOLATED and text.count("\n") >= MAX_LINES:
         text = _text(result, assumptions, style, width, verbose, brief=True)
     return _with_logs(text, result, width, verbose)
+
+
+def _shortest_unknown(result: RunResult, style: Style, width: int, lists_templates: bool) -> str:
+    """The text of an UNKNOWN. Details are left to ``-v`` until it is short enough."""
+    from tracekit.report.trimming import trim_stepwise
+
+    for trimmed, brief, has_room in trim_stepwise(result):
+        assumptions = assumptions_block(trimmed, False, width, lists_templates and has_room)
+        text = _text(result, assumptions, style, width, verbose=False, brief=brief)
+        if len(text.splitlines()) <= UNKNOWN_LINES:
+            break
+    return text
 
 
 def _with_logs(text: str, result: RunResult, width: int, verbose: bool) -> str:
@@ -136,7 +152,7 @@ def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:
     unknown = [check for check in asked if check.verdict is Verdict.UNKNOWN]
     blocks = [
         "\n".join(head),
-        *_unknown_blocks(unknown, style, width),
+        *_unknown_blocks(unknown, result, style, width),
         _stall_block(result, style, width),
     ]
     return _with_logs("\n\n".join(filter(None, blocks)), result, width, verbose=False)
@@ -194,7 +210,7 @@ def explain(check: CheckResult, result: RunResult) -> str:
     elif violated:
         text = _violated_block(check, plain, WIDTH, 1)
     else:
-        (text,) = _unknown_blocks([check], plain, WIDTH)
+        (text,) = _unknown_blocks([check], result, plain, WIDTH)
     return f"{text}\n\n{assumptions_block(result, False, WIDTH)}".rstrip()
 
 
@@ -220,14 +236,16 @@ def _text(
         blocks += [every_check, *requests, _measurements_block(result, width), assumptions]
         return "\n\n".join(filter(None, blocks))
 
-    closing = ["" if brief else _optional_block(result, width), assumptions]
+    closing = ["" if brief else _undescribed_block(result, width), assumptions]
     if result.verdict is Verdict.HOLDS and not requests:
         return _shortest_healthy(result, blocks, closing, style, width)
 
     passed = ""
     if not result and any(check.verdict is Verdict.HOLDS for check in result.required):
         passed = labelled_block("HOLDS", [name_held(result, with_sizes=True)], width)
-    notable = _notable_block(result, width, _count_notable_lines(result, brief))
+    notable = ""
+    if result.verdict is not Verdict.UNKNOWN or not brief:
+        notable = _notable_block(result, width, _count_notable_lines(result, brief))
     blocks += [*requests, "\n".join(filter(None, [passed, notable, *closing]))]
     return "\n\n".join(filter(None, blocks))
 
@@ -241,11 +259,14 @@ def _finding_blocks(
     unknown = [check for check in required if check.verdict is Verdict.UNKNOWN]
 
     blocks = []
-    if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
+    has_own_heading = len(violated) + len(unknown) == 1 or (
+        unknown and not violated and not verbose
+    )
+    if not has_own_heading:
         blocks.append(_verdict_lines(result, style, width, with_sizes=True))
     unsafe = [check for check in violated if check.check != PROGRESS]
     blocks += _violated_blocks(unsafe, style, width, verbose, brief)
-    blocks += _unknown_blocks(unknown, style, width)
+    blocks += _unknown_blocks(unknown, result, style, width, verbose, brief and not violated)
     is_aside = brief and bool(unsafe)
     progress = [
         _stall_block(result, style, width, is_aside),
@@ -270,12 +291,20 @@ def _ids_block(result: RunResult, width: int, verbose: bool) -> str:
     return f"{groups_block(result.ids, width, verbose)}\n{matches}".rstrip()
 
 
-def _unknown_blocks(checks: Sequence[CheckResult], style: Style, width: int) -> list[str]:
+def _unknown_blocks(
+    checks: Sequence[CheckResult],
+    result: RunResult,
+    style: Style,
+    width: int,
+    verbose: bool = False,
+    brief: bool = False,
+) -> list[str]:
     if not checks:
         return []
     from tracekit.report.undecided import unknown_blocks
 
-    return unknown_blocks(checks, style, width)
+    templates = [use.line for account in result.trace.accounts for use in account.templates]
+    return unknown_blocks(checks, style, width, templates, verbose=verbose, brief=brief)
 
 
 def _waterfalls(result: RunResult, width: int, style: Style) -> list[str]:
@@ -433,35 +462,23 @@ def _notable_block(result: RunResult, width: int, room: int) -> str:
     return ""
 
 
-def _optional_block(result: RunResult, width: int) -> str:
-    """One line for all the checks that are not required and that this recording cannot decide.
+def _undescribed_block(result: RunResult, width: int) -> str:
+    """Names the rules that the user's templates are not enough for, and says why."""
+    if not any(account.is_described for account in result.trace.accounts):
+        return ""
+    if all(check.verdict is Verdict.NOT_APPLICABLE for check in result.required):
+        to_describe = [one for one in result.not_checked if "(describe " in one]
+        return labelled_block("NOT CHECKED", to_describe, width)
 
-    Whoever describes a few lines expects most checks to be undecided, so those are left out.
-    """
-    if any(account.is_described for account in result.trace.accounts):
-        if all(check.verdict is Verdict.NOT_APPLICABLE for check in result.required):
-            to_describe = [one for one in result.not_checked if "(describe " in one]
-            return labelled_block("NOT CHECKED", to_describe, width)
-        return "\n".join(_undescribed_blocks(result, width))
-    names = undecided(result)
-    families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
-    number = count(len(names), "optional check")
-    wordings = (f"{', '.join(names)} (not required)", f"{number} ({families})", number)
-    fitting = (text for words in wordings if len(text := f"{words}; -v says why") <= width - LABEL)
-    return labelled_block("UNDECIDED", [next(fitting, number)], width) if names else ""
-
-
-def _undescribed_blocks(result: RunResult, width: int) -> list[str]:
-    """Names the rules that the templates are not enough for, and says why."""
     rules = defaultdict(list)
     for check in result.checks:
         for reason in check.reasons:
             if not check.required and facts_of(reason).get("undescribed"):
                 rules[reason].append(check.check)
-    return [
+    return "\n".join(
         labelled_block("UNDECIDED", [f"{', '.join(names)}, because {reason}"], width)
         for reason, names in rules.items()
-    ]
+    )
 
 
 def _measurements_block(result: RunResult, width: int) -> str:

@@ -4,22 +4,57 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
+from dataclasses import replace
 
-from tracekit.base.statements import facts_of
-from tracekit.base.words import Style, clean, listed, wrapped
+from tracekit.analysis.verdicts.doubts import SUSPECTED, fork_of
+from tracekit.base.statements import Statement, facts_of
+from tracekit.base.words import Style, clean, count, listed, wrapped
 from tracekit.report.finding import LABEL
 from tracekit.report.measurements import NOTHING_EXAMINED, extent
+from tracekit.report.next_steps import merge_steps, next_steps, split_instruction
+from tracekit.report.plain_words import reword_choice
 from tracekit.results import CheckResult, Verdict
 
 MAY_BELONG = ", which may belong to "
 """Each family reports the same skipped rows, and adds its own subject after these words."""
 GUESS = re.compile(r"The verdict depends on a guess: .+?\.(?= If )")
+SKIPPED_ROWS = re.compile(r"(?P<number>\S+) rows? or fields? \w+ skipped \(first: (?P<place>\S+), ")
+TO_COPY = re.compile(
+    r"""--line (?:'[^']*'|"[^"]*")+|--[a-z-]+ \S+|tracekit analyze .*|`[^`]*`"""
+    r"""|[\w.]+(?:'[^']*'|"[^"]*")? = (?:\{.*?\}|'[^']*'|\S+)"""
+)
+"""The parts of a step that must stay on one line."""
 
 
-def unknown_blocks(checks: Sequence[CheckResult], style: Style, width: int) -> list[str]:
-    """One block for each group of checks that share a family, a reason or a piece of advice."""
-    return [_unknown_block(group, style, width) for group in _group_related(checks)]
+def unknown_blocks(
+    checks: Sequence[CheckResult],
+    style: Style,
+    width: int,
+    templates: Sequence[str] = (),
+    *,
+    verbose: bool = False,
+    brief: bool = False,
+) -> list[str]:
+    """One block for each group of checks that share a family, a reason or a piece of advice.
+
+    templates: the ``--line`` options that read the log.
+    verbose: give every reason and step as the JSON result has it.
+    brief: give only the reasons of each group's first check.
+    """
+    blocks = []
+    for group in _group_related(checks):
+        steps = next_steps(group, templates)
+        if verbose:
+            steps = merge_steps(check.tried for check in group) or steps
+            reasons = _list_reasons(group, group, width, names_all=True)
+        else:
+            shown = [_in_plain_words(check) for check in group[: 1 if brief else None]]
+            reasons = _list_reasons(shown, group, width, names_all=False)
+        lines = [_heading(group, style), *reasons]
+        lines += [line for step in steps for line in _wrap_step(clean(step), width)]
+        blocks.append("\n".join(lines))
+    return blocks
 
 
 def _group_related(checks: Sequence[CheckResult]) -> list[list[CheckResult]]:
@@ -48,30 +83,73 @@ def _reasons(check: CheckResult) -> tuple[str, ...]:
     return check.reasons or (NOTHING_EXAMINED,)
 
 
-def _unknown_block(checks: Sequence[CheckResult], style: Style, width: int) -> str:
-    families = list(dict.fromkeys(check.check.partition(".")[0] for check in checks))
-    if len(checks) == 1:
-        title = checks[0].check
-        size = extent(checks)
-    else:
-        title = ", ".join(families)
-        size = f"{len(checks)} rules"
+def _heading(checks: Sequence[CheckResult], style: Style) -> str:
+    size = extent(checks) if len(checks) == 1 else f"{len(checks)} rules"
     label = style("UNKNOWN", Verdict.UNKNOWN) + " " * (LABEL - len("UNKNOWN"))
-    lines = [f"{label}{style(clean(title), 'name')}   {size}".rstrip()]
+    return f"{label}{style(clean(_title(checks)), 'name')}   {size}".rstrip()
 
-    common_prefix = f"{title}."
-    for names, reasons in _group_reasons(checks).items():
+
+def _title(checks: Sequence[CheckResult]) -> str:
+    if len(checks) == 1:
+        return checks[0].check
+    return ", ".join(dict.fromkeys(check.check.partition(".")[0] for check in checks))
+
+
+def _list_reasons(
+    shown: Sequence[CheckResult], group: Sequence[CheckResult], width: int, *, names_all: bool
+) -> list[str]:
+    """Returns the reasons of some of a group's checks, below the names of those that give them.
+
+    names_all: also name the checks if a reason is that of the whole group.
+    """
+    lines = []
+    common_prefix = f"{_title(group)}."
+    for names, reasons in _group_reasons(shown).items():
         indent = "  "
-        if len(checks) > 1:
+        is_for_all = len(names) == len(group) and not lines
+        if len(group) > 1 and (names_all or not is_for_all):
             heading = ", ".join(name.removeprefix(common_prefix) for name in names)
-            lines += ["", *(indent + line for line in wrapped(clean(heading), width - 2))]
+            if len(shown) < len(group):
+                heading += f" (-v shows the other {count(len(group) - len(shown), 'rule')})"
+            lines += [""] if len(shown) > 1 else []
+            lines += [indent + line for line in wrapped(clean(heading), width - 2)]
             indent = "    "
         for reason in reasons:
-            first, *rest = wrapped(clean(reason), width - len(f"{indent}why: "))
-            lines += [f"{indent}why: {first}", *(f"{indent}     {line}" for line in rest)]
+            lines += _wrap(f"{indent}why: ", clean(reason), width)
+    return lines
 
-    lines += [f"  try: {clean(step)}" for step in _merge_steps(check.tried for check in checks)]
-    return "\n".join(lines)
+
+def _wrap(label: str, text: str, width: int) -> list[str]:
+    first, *rest = wrapped(text, width - len(label))
+    return [label + first, *(" " * len(label) + line for line in rest)]
+
+
+def _wrap_step(step: str, width: int) -> list[str]:
+    """Wraps a step, but never inside something that people will copy."""
+    glued = TO_COPY.sub(lambda part: part[0].replace(" ", "\0"), step)
+    return [line.replace("\0", " ") for line in _wrap("  try: ", glued, width)]
+
+
+def _in_plain_words(check: CheckResult) -> CheckResult:
+    """Rewords a check's reasons, and drops what its steps or its other reasons say."""
+    reasons = []
+    for reason in check.reasons:
+        if _is_quoted_by_another(reason, check.reasons):
+            continue
+        plain, _ = split_instruction(reason)
+        if (fork := fork_of(reason)) and not reason.startswith(SUSPECTED):
+            plain = plain.replace(fork.chosen, reword_choice(fork.chosen), 1)
+        reasons.append(reason.reworded(plain) if isinstance(reason, Statement) else plain)
+    return replace(check, reasons=tuple(reasons))
+
+
+def _is_quoted_by_another(reason: str, reasons: Sequence[str]) -> bool:
+    """Whether a reason counts skipped rows, and another one quotes the same lines."""
+    skipped = SKIPPED_ROWS.match(reason)
+    return skipped is not None and any(
+        other.startswith(f"{skipped['number']} line") and f" {skipped['place']}: " in other
+        for other in reasons
+    )
 
 
 def _group_reasons(checks: Sequence[CheckResult]) -> dict[tuple[str, ...], list[str]]:
@@ -123,16 +201,3 @@ def _merge_subjects(wordings: Sequence[str]) -> str:
         return wordings[0]
     cause = wordings[0].partition(MAY_BELONG)[0]
     return cause + MAY_BELONG + listed(list(dict.fromkeys(subjects)), "or")
-
-
-def _merge_steps(advice: Iterable[Sequence[str]]) -> list[str]:
-    """Lists each step once, before those that follow it in its own check's advice."""
-    merged: list[str] = []
-    for steps in advice:
-        position = len(merged)
-        for step in reversed(steps):
-            if step in merged:
-                position = merged.index(step)
-            else:
-                merged.insert(position, step)
-    return merged

@@ -180,9 +180,9 @@ def test_the_paper_s_figure_on_the_ladder() -> None:
     assert by_name(found.checks)["consistency.causal-memory"].verdict is Verdict.HOLDS
 
 
-def test_an_undecided_model_is_named_and_verbose_output_says_why() -> None:
+def test_only_verbose_output_names_an_undecided_model_and_says_why() -> None:
     found = analyze(history(*STALE))
-    assert "UNDECIDED     consistency.eventual (not required); -v says why" in render(found)
+    assert "eventual" not in render(found)
     assert "eventual is undecided: the run is not marked quiescent" in " ".join(
         render(found, verbose=True).split()
     )

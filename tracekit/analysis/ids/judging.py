@@ -35,7 +35,8 @@ MIN_USUAL = 3
 COMPLETE = "--complete, if the logs have every line of the run"
 END_LINE = "end that file with a line feed, if its last id is not cut off"
 ANOTHER_PER = (
-    "another --per that finds an id in such lines, or a longer phrase that leaves them out"
+    "log the id in such lines too, or choose a --per that finds it; if they are another step, "
+    "write a longer phrase that leaves them out"
 )
 
 

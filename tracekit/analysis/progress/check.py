@@ -178,7 +178,8 @@ def _judge(progress: StallSearch) -> CheckResult:
         why = Statement(
             Why.NOTHING_EXAMINED, "the run shows no work that was begun and finished", asked=True
         )
-        return replace(result, reasons=(why,), tried=("tracekit explain progress",))
+        step = "log when calls, elections or commits begin and end (tracekit explain progress)"
+        return replace(result, reasons=(why,), tried=(step,))
     return replace(result, remark=progress.basis, remarkable=False)
 
 

@@ -9,9 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why, has_code
+from tracekit.base.statements import Statement, Why, facts_of, has_code
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.origins.subjects import NEEDLESS_FOR
@@ -55,6 +56,8 @@ OPEN_FAMILIES = ("monitor", "predicate")
 ONE_CHECK = "check:"
 """Starts a subject of a question that is the name of a check, and not of a field."""
 DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
+SUSPECTED = "suspected: "
+"""Starts the reason that quotes a withdrawn violation."""
 
 
 @immutable
@@ -64,6 +67,34 @@ class Doubt:
     result: CheckResult
     reason: Statement
     steps: tuple[str, ...]
+
+
+class Fork(NamedTuple):
+    """The two readings between which a verdict hangs, as the reports need them.
+
+    Attributes
+    ----------
+    chosen: what was guessed.
+    reading, evidence: the other reading, and what points to it.
+    if_so, if_not: the steps that choose the other reading, and the guess.
+    verdict_if_so, verdict_if_not: the verdict under each, or empty if it is not known.
+    steps: the entries of `CheckResult.tried` that offer this choice.
+    """
+
+    chosen: str
+    reading: str
+    evidence: str
+    if_so: str
+    if_not: str
+    verdict_if_so: str
+    verdict_if_not: str
+    steps: tuple[str, ...]
+
+
+def fork_of(reason: str) -> Fork | None:
+    """Returns the readings that a reason is about, if it is about a guess."""
+    fields = facts_of(reason).get("fork")
+    return Fork(*fields) if fields else None
 
 
 def apply_doubts(doubts: Iterable[Doubt], results: Sequence[CheckResult]) -> dict[str, CheckResult]:
@@ -77,8 +108,7 @@ def apply_doubts(doubts: Iterable[Doubt], results: Sequence[CheckResult]) -> dic
 def withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
     """Makes a result UNKNOWN. Its violations become suspects."""
     suspects = [
-        doubt.reason.reworded(f"suspected: {violation.summary}")
-        for violation in result.violations[:1]
+        doubt.reason.reworded(SUSPECTED + violation.summary) for violation in result.violations[:1]
     ]
     return replace(
         result,
@@ -94,19 +124,41 @@ def withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
     )
 
 
-def ambiguity(result: CheckResult, guess: Guess, other: Alternative, outcome: str) -> Doubt:
-    """Spells out both readings, and the option that chooses each."""
+def ambiguity(
+    result: CheckResult,
+    guess: Guess,
+    other: Alternative,
+    outcome: str,
+    rerun: CheckResult | None = None,
+) -> Doubt:
+    """Spells out both readings, and the option that chooses each.
+
+    rerun: the result under the other reading, if it was tried.
+    """
     sentence = (
         f"The verdict depends on a guess: {guess.chosen}. But {other.evidence}. "
         f"If {other.reading}, {outcome}"
     )
     otherwise = "if not" if len(guess.alternatives) == 1 else f"if {other.reading}"
-    steps = (f"if the guess is right: {guess.declare}", f"{otherwise}: {other.declare}")
-    return Doubt(
-        result,
-        Statement(Why.AMBIGUOUS, sentence),
-        (other.declare,) if other.declare == guess.declare else steps,
+    steps: tuple[str, ...] = (other.declare,)
+    if other.declare != guess.declare:
+        steps = (f"if the guess is right: {guess.declare}", f"{otherwise}: {other.declare}")
+    fork = Fork(
+        chosen=guess.chosen,
+        reading=other.reading,
+        evidence=other.evidence,
+        if_so=other.declare,
+        if_not=guess.declare,
+        verdict_if_so=_name_if_decided(rerun),
+        verdict_if_not=_name_if_decided(result),
+        steps=steps,
     )
+    # Facts are plain data, because --follow stores them.
+    return Doubt(result, Statement(Why.AMBIGUOUS, sentence, fork=tuple(fork)), steps)
+
+
+def _name_if_decided(result: CheckResult | None) -> str:
+    return str(result.verdict) if result is not None and result.verdict in DECIDED else ""
 
 
 def reads(check: str, fields: Collection[str]) -> bool:

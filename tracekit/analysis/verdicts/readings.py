@@ -146,14 +146,14 @@ def _reversals(
             original.verdict is Verdict.UNKNOWN and original.required and rerun.verdict in DECIDED
         )
         if settles or (original.verdict in other.reverses and _is_reversed(original, rerun)):
-            yield ambiguity(original, guess, other, _outcome(rerun))
+            yield ambiguity(original, guess, other, _outcome(rerun), rerun)
         elif (
             original.verdict is Verdict.UNKNOWN
             and rerun.required
             and rerun.verdict is Verdict.VIOLATED
         ):
             # It was excused for lack of evidence, but the other reading has the evidence.
-            yield ambiguity(replace(original, required=True), guess, other, _outcome(rerun))
+            yield ambiguity(replace(original, required=True), guess, other, _outcome(rerun), rerun)
 
     if PASS not in other.reverses:
         return
@@ -170,9 +170,8 @@ def _reversals(
     for verdict in at_stake:
         worst = next((rerun for rerun in new_checks if rerun.verdict is verdict), None)
         if worst is not None:
-            yield ambiguity(
-                CheckResult(check=worst.check, required=True), guess, other, _outcome(worst)
-            )
+            unseen = CheckResult(check=worst.check, required=True)
+            yield ambiguity(unseen, guess, other, _outcome(worst), worst)
             return
 
 
@@ -197,7 +196,7 @@ def _disagreements(
     if {first.verdict, second.verdict} == {*DECIDED}:
         outcome = f"{second.check} {_outcome(second).removeprefix('it ')}"
         yield from (
-            ambiguity(result, guess, other, outcome)
+            ambiguity(result, guess, other, outcome, second)
             for result in firsts
             if result.verdict is first.verdict
         )

@@ -372,16 +372,14 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
         # A template for a part of a described line would also hide the whole lines after it.
         place = "last" if first.breaks_at else "first"
         step = (
-            "repair such lines, or give them a template, with {name...} for a value of several "
-            f"words; if they do not matter, put it {place}, with => ignore"
+            "repair such lines if they are torn; if not, give them a template, as in "
+            "--line 'TEXT => VERB', with {name...} for several words; if they do not matter, "
+            f"put it {place}, with => ignore"
         )
         return Doubt(result, reason, (step,))
 
-    return Doubt(
-        result,
-        reason,
-        ("give such lines a meaning in the mapping, or repair them",) if account.is_mapped else (),
-    )
+    step = "repair such lines, or log each in a single write; if they are whole, map them"
+    return Doubt(result, reason, (step,) if account.is_mapped else ())
 
 
 def _waits_for_input(result: CheckResult) -> bool:

@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 
 BY_CLIENT_ORDER = "--expect sequential, which needs only the order of each client's calls"
 GIVE_DURATION = (
-    'duration = { constant = "100ms" } under [operation] in the mapping, if no call takes longer'
+    "log when each call starts; or, if none takes over 100 ms, write "
+    'duration = { constant = "100ms" } under [operation] in the mapping'
 )
 MARK_DURATION = "mark {took} or {start} in the calls that have one line, or log their requests too"
 

@@ -29,7 +29,7 @@ from tracekit.results import Violation
 MAY_BE_TERM_OF_ENTRY = Statement(
     Why.AMBIGUOUS,
     "But no leader is seen to commit it, and a follower may log the entry's term instead of its "
-    "own. Describe the line in which a leader commits, or each line's `raft.role`.",
+    "own. Describe the line in which a leader commits, or log `raft.role` in each line.",
 )
 
 

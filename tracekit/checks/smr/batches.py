@@ -27,7 +27,10 @@ from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.smr import OF_TERM
 
-GIVE_RANGE = "give its range, as in `apply index={first}..{last}` or `index={previous}+1..{last}`"
+GIVE_RANGE = (
+    "log each command in a line of its own, or give its range, "
+    "as in `apply index={first}..{last}` or `index={previous}+1..{last}`"
+)
 
 _NO_COMMAND = re.compile(r"""=>.*\bcommand=(?:\{index\}|[^\s{"']+|["'][^{"']*["'])(?:[\s;]|$)""")
 _NESTED = r'"[^"]*"|[\[({][^\[\](){}]*[\])}]'

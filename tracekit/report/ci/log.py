@@ -264,7 +264,8 @@ def _next_steps(runs: Sequence[CheckedRun], verbose: bool, report: str | None) -
     if is_about_ids:
         parts.append("explain: tracekit explain ids")
     elif wrong is not None:
-        parts.append(f"explain: {shell.command('explain', wrong.check)}")
+        if verbose or wrong.verdict == "violated":  # An UNKNOWN has named its next step.
+            parts.append(f"explain: {shell.command('explain', wrong.check)}")
     elif any(run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in readable):
         parts.append("fields that checks need: tracekit explain mapping")
     elif any(run.warning for run in runs):

@@ -86,7 +86,8 @@ def test_several_consumers_leave_open_whether_it_is_a_bag_or_a_queue() -> None:
     assert judged([*PUT[:2], ("b", "dequeue", None, 2)]).verdict is Verdict.VIOLATED
     calls = [*PUT[:2], ("b", "dequeue", None, 2), ("c", "dequeue", None, 1)]
     silent = judged(calls)
-    assert silent.verdict is Verdict.UNKNOWN and "--model bag or --model queue" in silent.reasons[0]
+    assert silent.verdict is Verdict.UNKNOWN
+    assert "--model queue if their order matters; --model bag if not" in silent.reasons[0]
     assert (
         judged(calls, "queue").verdict is Verdict.VIOLATED
         and judged(calls, "bag").verdict is Verdict.HOLDS

@@ -120,11 +120,9 @@ def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
         result, excused = result.read_as(as_weaker, keys, budget, only_excused=True)
         if excused:
             name = choice.model.name
-            why = (
-                f"the results from {subhistories.listed(excused)} fit a {weaker} but not a {name}; "
-                "choose"
-            )
-            reason = Statement(Why.AMBIGUOUS, f"{why} --model {weaker} or --model {name}")
+            why = f"the results from {subhistories.listed(excused)} fit a {weaker} but not a {name}"
+            step = f"choose one: --model {name} if their order matters; --model {weaker} if not"
+            reason = Statement(Why.AMBIGUOUS, f"{why}; {step}")
             result = replace(result, reasons=(*result.reasons, reason))
     return result
 

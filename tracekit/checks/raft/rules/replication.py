@@ -414,8 +414,8 @@ def _doubt_commits_beyond_logs(raft: Raft) -> tuple[Statement, ...]:
     end = f"ended at entry {raft.shown(last)}" if last else "was empty"
     sentence = (
         f"{raft.name(at)} committed up to entry {raft.shown(raft.commit[at])} ({raft.place(at)}), "
-        f"but its log {end}, and it is never seen to store the rest. Check that it limits its "
-        "commit index to its own log, and that every stored entry is recorded."
+        f"but its log {end}, and it is never seen to store the rest. Log every entry that it "
+        "stores; if you do, check that it limits its commit index to its own log."
     )
     return (Statement(Why.AMBIGUOUS, sentence),)
 
