@@ -171,7 +171,7 @@ def test_a_described_pass_leaves_out_routine_assumptions(analyze: Analyze) -> No
         "--line=got {key} {value} => read",
     ]
     output = unwrap(analyze(*arguments))
-    assert "model: kv (inferred)" in output
+    assert "the calls act on a key-value store" in output
     assert "1 × got {key} {value} => read b.log:1 process=b key=x value=1" in output
     verbose = unwrap(analyze(*arguments, "-v"))
     for routine in ("UTC", "midnight", "one run", "is complete", "a.log with --line"):

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 
 RUNNABLE = [case for case in CASES if "--follow" not in case["run"]]
 UNKNOWN = [case for case in RUNNABLE if case["exit"] == 3]
-PROMISE = re.compile(r"(?:^|; )(?P<options>--.*?) if [^;]*\((?P<verdict>HOLDS|VIOLATED)\)")
+PROMISE = re.compile(r"(?:^|; )(?P<options>--[^;]*?) if [^;]*\((?P<verdict>HOLDS|VIOLATED)\)")
 EXIT_CODES = {"HOLDS": 0, "VIOLATED": 1}
 PRIVATE_WORD = re.compile(r"\b(?:claim(?:s|ed)?|meanings?|shapes?|excuse[sd]?)\b|\bf(?: is|:) ")
 
@@ -82,16 +82,23 @@ def test_the_usual_output_has_no_private_words(case, analyze):
         ),
         (
             "value-is-cut-at-a-comma",
-            'try: if the value is "milk,eggs", replace {value} with {value...} (VIOLATED); '
-            "if not, write {value}{...} (HOLDS)",
+            (
+                'try: if the value is "milk,eggs", replace {value} with {value...} (VIOLATED); '
+                "if not, write {value}{...} (HOLDS)"
+            ),
         ),
         (
             "refused-swap-takes-effect",
-            "try: --line '* => info_if=false' if their outcome is unknown (HOLDS); "
-            "--line '* => fail_if=false' if not (VIOLATED)",
+            (
+                "try: --line '* => info_if=false' if their outcome is unknown (HOLDS); "
+                "--line '* => fail_if=false' if not (VIOLATED)"
+            ),
         ),
         # The other reading was not tried, so it gets no verdict.
-        ("subtests-are-accused", "try: --separate-tests if each test has its own; --join if not"),
+        (
+            "subtests-are-accused",
+            "try: --separate-tests if each test has its own; --join if not (VIOLATED)",
+        ),
         ("celery-misspelled-step", 'try: replace "chraged" with "charged"'),
         ("journal-suppressed-messages", "try: record the run again, with a logger that drops no"),
         ("release-1-10-after-release-1-1", "guessed columns: `client` is the process, `op` the op"),

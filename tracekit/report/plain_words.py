@@ -58,6 +58,9 @@ PATTERNS = {
     r"voters: all (?P<n>\d+) processes .*": r"the \g<n> recorded servers are the whole cluster",
     r"order: vector clocks (?P<counts>.*)": r"vector clocks give the order \g<counts>",
     r"model: (?P<model>.*) \(asked for\)": r"the model is \g<model>, as you asked",
+    r"(?P<start>.* sets .*)the meaning of (?P<n>\S+) kind(?P<s>s?) of line(?P<end>.*)": (
+        r"\g<start>\g<n> template\g<s>\g<end>"
+    ),
     r"a step's time is (?P<by>.*)": r"times come from \g<by>",
     r"(?:quiescence|f): (?P<rest>.*)": r"\g<rest>",
     r"reading the log in pieces does not change .*": r"the log can be read in pieces",
