@@ -39,6 +39,7 @@ HELPERS = {
     "one_run",
     "many_runs",
     "output",
+    "pointers",
     "reading_options",
     "text",
     "unchecked",
@@ -149,6 +150,7 @@ def tracekit_command() -> None:
 
 def main(arguments: Sequence[str] | None = None) -> None:
     """The entry point: runs a command, and turns every error into a message and an exit code."""
+    typed = sys.argv[1:] if arguments is None else arguments
     try:
         escape_unencodable()
         save_address_space()
@@ -167,12 +169,15 @@ def main(arguments: Sequence[str] | None = None) -> None:
         )
         sys.exit(code if isinstance(code, int) else 0)
     except TracekitError as error:
+        from tracekit.cli.pointers import add_pointer
+
+        add_pointer(error, typed, tracekit_command)
         _fail(str(error), EXIT_USAGE)
     except ShortageError as shortage:
         _fail(str(shortage.error), EXIT_USAGE)
     except click.ClickException as error:
         message = io.StringIO()
-        error.show(message)
+        _with_pointer(error, typed).show(message)
         _fail(message.getvalue().removesuffix("\n"), EXIT_USAGE)
     except (click.exceptions.Abort, KeyboardInterrupt):
         _fail("interrupted before a verdict was reached", 130)
@@ -192,6 +197,17 @@ def main(arguments: Sequence[str] | None = None) -> None:
                 EXIT_USAGE,
             )
         _fail(_describe_bug(error), EXIT_INTERNAL)
+
+
+def _with_pointer(error: click.ClickException, arguments: Sequence[str]) -> click.ClickException:
+    """Names the option that was meant, if that is clear, instead of those with similar spellings."""
+    from tracekit.cli.pointers import point_to_option
+
+    if not isinstance(error, click.NoSuchOption):
+        return error
+    if pointer := point_to_option([error.option_name], arguments, tracekit_command):
+        return click.UsageError(f"No such option {error.option_name}; {pointer}", error.ctx)
+    return error
 
 
 def _drop_output() -> None:
