@@ -71,7 +71,8 @@ def _print_entries(entries: list[dict[str, Any]], indent: str) -> None:
             options = "".join(f"; :{name}={values}" for name, values in entry["options"].items())
             emit(f"{'':<{width}}values: {entry['values']}{options}")
         for mutant in entry.get("mutants", []):
-            emit(f"  --mutant {mutant['name']:<{width + 12}}{mutant['breaks']}")
+            rule = f"breaks the rule that {mutant['breaks']}"
+            emit(f"  --mutant {mutant['name']:<{width + 11}} {rule}")
 
 
 def _checks() -> list[dict[str, Any]]:
