@@ -450,7 +450,7 @@ def _format_other_lines(
     """Quotes the lines that have the same id as the steps."""
     lines = wrapped(clean(f"The last other lines with {' and '.join(ids)}:"), width)
     for source, logged in others:
-        quoted = _quotation(f"{source}  {logged}", width - 2)
+        quoted = _quotation(logged, width - 2, lead=f"{source}  ")
         lines += [f"  {style(line, 'dim')}" for line in quoted]
     return lines
 
@@ -510,13 +510,14 @@ def _format_steps(steps: Sequence[Step], blamed: str | None, width: int, style: 
     return lines
 
 
-def _quotation(logged: str | None, width: int) -> list[str]:
-    """A line of the log. One that is too long for two lines loses its end."""
-    lines = textwrap.wrap(
-        clean(logged or ""),
-        max(width - 2, 20),
-        break_on_hyphens=False,
-        max_lines=2,
-        placeholder=" …",
-    )
-    return [f"| {line}" for line in lines]
+def _quotation(logged: str | None, width: int, lead: str = "") -> list[str]:
+    """A line of the log. One that is too long for two lines loses its header, and then its end."""
+    from tracekit.english.headers import shorter_forms
+
+    wrapper = textwrap.TextWrapper(max(width - 2, 20), break_on_hyphens=False, placeholder=" …")
+    for form in shorter_forms(logged or ""):
+        text = clean(lead + form)
+        if len(wrapper.wrap(text)) <= 2:
+            break
+    wrapper.max_lines = 2
+    return [f"| {line}" for line in wrapper.wrap(text)]

@@ -4,6 +4,7 @@
     absence.py    that there is no value, or nobody
     calls.py      what a call does, by its name
     labels.py     what a value, a file or a message is
+    headers.py    what a logger writes before a message
     grammar.py    negations and other small words
     activity.py   what a process is doing
     trouble.py    errors, panics and the verdicts of test runners

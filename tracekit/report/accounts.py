@@ -110,7 +110,7 @@ def describe_totals(accounts: Sequence[Account]) -> list[str]:
 
 def _describe_shape(label: str, shape: Shape) -> str:
     others = f" (and {shape.count - 1:,} like it)" if shape.count > 1 else ""
-    return f"{label}: {shape.place}  {clean(shape.example)}{others}"
+    return f"{label}: {shape.place}  {clean(shape.quote or shape.example)}{others}"
 
 
 def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:

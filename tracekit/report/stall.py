@@ -9,7 +9,8 @@ from itertools import groupby
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Note, Quote, Stall, State, choose_main, choose_shown
 from tracekit.analysis.summary.model import Part
-from tracekit.base.words import Style, clean, listed, short_id, shorten_within, wrapped
+from tracekit.base.words import Style, clean, listed, short_id, wrapped
+from tracekit.english.headers import shorten_line
 from tracekit.report.finding import LABEL
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
@@ -66,7 +67,7 @@ def describe_note(note: Note, width: int) -> list[str]:
 def describe_quote(quote: Quote, width: int) -> list[str]:
     """Returns the lines of a quote, with its count on the left and its place on the right."""
     times = f"{quote.count:,} × " if quote.count > 1 else ""
-    return _with_place(times + shorten_within(quote.text, MAX_QUOTED), _span(quote), width)
+    return _with_place(times + shorten_line(quote.text, MAX_QUOTED), _span(quote), width)
 
 
 def group_quotes(stall: Stall) -> list[tuple[str, list[Quote]]]:

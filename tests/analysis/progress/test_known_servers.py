@@ -9,8 +9,8 @@ import pytest
 
 import tracekit
 from tests.inputs.read.descriptions.support import command
+from tracekit.english.headers import without_header
 from tracekit.inputs.lines import texts
-from tracekit.inputs.lines.levels import without_header
 from tracekit.inputs.open import pieces
 
 pytestmark = pytest.mark.slow

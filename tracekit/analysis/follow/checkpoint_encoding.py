@@ -49,7 +49,7 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     SentIds: ("ranges", "remembered"),
     CheckResult: ("later_than", "next_lines"),
     Account: ("templates", "run_bounds", "is_converted"),
-    Shape: ("likeness", "breaks_at"),
+    Shape: ("likeness", "breaks_at", "quote"),
     TemplateUse: ("tails", "basis"),
     Run: ("spelling_matters",),
     Violation: ("other_lines",),

@@ -21,7 +21,8 @@ from tracekit.analysis.ids.steps import StepLines
 from tracekit.analysis.ids.stories import Stories
 from tracekit.base.arrays import Bool, combine_codes, isin, order_by
 from tracekit.base.statements import Statement, Why
-from tracekit.base.words import count, shorten_within
+from tracekit.base.words import count
+from tracekit.english.headers import shorten_line
 from tracekit.execution import Options
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.settings import Settings
@@ -134,7 +135,7 @@ class Judge:
             block_pass(Statement(Why.NOTHING_EXAMINED, text))
 
     def _cite(self, row: int) -> str:
-        return f"{self.journal.place(row)} ({shorten_within(self.journal.quote(row), MAX_QUOTED)})"
+        return f"{self.journal.place(row)} ({shorten_line(self.journal.quote(row), MAX_QUOTED)})"
 
     def _find_broken(self) -> tuple[Bool, list[Doubt]]:
         if self.rule.form is Form.AT_MOST_ONCE:

@@ -15,8 +15,8 @@ import pyarrow.compute as pc
 from tracekit.analysis.ids.journal import Journal
 from tracekit.base.arrays import Int64
 from tracekit.english.grammar import PREPOSITION
+from tracekit.english.headers import IN_CAPITALS
 from tracekit.english.labels import LABELLED_OUTCOME, WRITER_TAGS
-from tracekit.inputs.lines.levels import IN_CAPITALS
 from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.records.roles import find_kind, names_kind

@@ -17,7 +17,7 @@ from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.analysis.summary.model import TROUBLE, LogSummary, Part
 from tracekit.base.arrays import Int64, unique
-from tracekit.base.words import shorten_within
+from tracekit.english.headers import shorten_line
 from tracekit.english.trouble import CRASH, MAY_BE_ERROR
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
 from tracekit.inputs.lines.texts import ENDING, Text
@@ -130,7 +130,7 @@ def _quote_error(error: Quote, logs: Logs | None) -> list[Quote]:
 
 
 def _as_quote(role: str, first: Quote, last: Quote) -> Quote:
-    return Quote(role, shorten_within(first.text, MAX_QUOTED), first.source, last.source)
+    return Quote(role, shorten_line(first.text, MAX_QUOTED), first.source, last.source)
 
 
 def _find_sole_writers(logs: Iterable[RunLog]) -> tuple[str, ...]:

@@ -1,7 +1,8 @@
 """Fits a summary on one screen.
 
 The parts take turns, so that each gets its best lines in. A few whole lines say more than many cut
-ones, because the reason is often at a line's end. A very long line loses its middle instead.
+ones, because the reason is often at a line's end. A very long line loses its logger's header
+instead, and then its middle.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from tracekit.analysis.summary.model import TROUBLE, LogSummary, Part
 from tracekit.base.locations import parse_place
 from tracekit.base.spelling import common_prefix
 from tracekit.base.words import clean, count, shorten_within
-from tracekit.inputs.lines.levels import without_header
+from tracekit.english.headers import shorter_forms, without_header
 from tracekit.inputs.lines.times import NO_DATE
 from tracekit.inputs.parse.times.rollovers import DAY
 
@@ -180,7 +181,10 @@ class Wording:
 
     def what(self, one: Quote) -> str:
         """Returns the line, after the name of its container if its file has several."""
-        return f"{self._name(one.log)} | {one.text}" if one.log in self._containers else one.text
+        return self._container(one) + one.text
+
+    def _container(self, one: Quote) -> str:
+        return f"{self._name(one.log)} | " if one.log in self._containers else ""
 
     def _name(self, log: str) -> str:
         name = self._containers.get(log, log)
@@ -188,18 +192,19 @@ class Wording:
 
     def _lead(self, one: Quote) -> str:
         when = self.when(one)
-        return when if when.endswith("×") or not when else f"{when} "
+        gap = " " if when.endswith("×") else "  "
+        return f"{when}{gap}{self._container(one)}".lstrip()
 
     def wrap_entry(self, one: Quote, width: int, most: int) -> list[str]:
         """Returns at most `most` rows for a quote and its exception, without its logger's header."""
-        bare = self.what(replace(one, text=without_header(one.text)))
+        bare = without_header(one.text)
         causes = [re.sub(PACKAGE, "", line.text) for line in one.details]
         text = ": ".join([bare.rstrip(":."), *causes]) if causes else bare
         return _wrap(self._lead(one), text, self.where(one), width, most)[:most]
 
     def wrap(self, one: Quote, width: int, most: int) -> list[str]:
         """Returns the rows of a quote. Each of its lines takes `most` rows at most."""
-        rows = _wrap(self._lead(one), self.what(one), self.where(one), width, most)
+        rows = _wrap(self._lead(one), one.text, self.where(one), width, most)
         for detail in one.details:
             rows += [f"  {row}" for row in _wrap("", detail.text, "", width - 2, most)]
         return rows
@@ -208,9 +213,9 @@ class Wording:
 def _wrap(lead: str, text: str, place: str, width: int, most: int) -> list[str]:
     """Wraps a line after its lead, with its place at the right end of the last row."""
     place = clean(place)
-    length = most * width - len(lead) - len(place)
+    length = most * width - len(lead.removesuffix(" ")) - len(place)
     while True:
-        line = f"{lead} {clean(_shorten(text, max(length, MAX_WORD)))}".strip()
+        line = clean(lead + _shorten(text, max(length, MAX_WORD))).strip()
         rows = textwrap.wrap(line, width, subsequent_indent="  ", break_on_hyphens=False) or [""]
         if place and len(rows[-1]) + 2 + len(place) > width:
             rows.append("")
@@ -220,12 +225,13 @@ def _wrap(lead: str, text: str, place: str, width: int, most: int) -> list[str]:
 
 
 def _shorten(text: str, length: int) -> str:
-    """Cuts the ends off long ids, then the starts off long names, and then the middle out."""
-    if len(text) > length:
-        text = re.sub(r"\b([0-9a-f]{6})[0-9a-f-]{18,}\b", r"\1…", text)
-    if len(text) > length:
-        text = re.sub(rf"[\w./\\:$@-]{{{MAX_WORD},}}", _shorten_name, text)
-    return shorten_within(text, length)
+    """Cuts off the header and the ends of long ids, then the starts of long names, then the middle."""
+    for form in shorter_forms(text):
+        if len(form) > length:
+            form = re.sub(r"\b([0-9a-f]{6})[0-9a-f-]{18,}\b", r"\1…", form)
+        if len(form) <= length:
+            return form
+    return shorten_within(re.sub(rf"[\w./\\:$@-]{{{MAX_WORD},}}", _shorten_name, form), length)
 
 
 def _shorten_name(name: re.Match[str]) -> str:

@@ -10,7 +10,8 @@ from tracekit.analysis.stall import Stall
 from tracekit.analysis.summary.choosing import summarize
 from tracekit.analysis.summary.layout import lay_out
 from tracekit.analysis.summary.model import LogSummary
-from tracekit.base.words import clean, shorten_within
+from tracekit.base.words import clean
+from tracekit.english.headers import shorten_line
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.files import choose_logs, open_logs
 from tracekit.inputs.open.text import head_of
@@ -42,7 +43,7 @@ def add_lines(error: TracekitError, summary: LogSummary | None, stall: Stall | N
     if stall and stall.quotes and stall.kind != "errors":
         for quote in stall.quotes:
             times = f"{quote.count:,} × " if quote.count > 1 else ""
-            lines.append(f"{quote.source}  {times}{shorten_within(quote.text, MAX_SHOWN)}")
+            lines.append(f"{quote.source}  {times}{shorten_line(quote.text, MAX_SHOWN)}")
     elif summary:
         lines += ["The logs say:", *lay_out(summary, WIDTH)]
     error.note = "\n".join(map(clean, lines)) or None

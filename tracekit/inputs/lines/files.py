@@ -18,6 +18,7 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.locations import parse_place
 from tracekit.base.words import shorten
+from tracekit.english.headers import find_message
 from tracekit.errors import TracekitError
 from tracekit.history.operations import client_rows
 from tracekit.inputs.find.paths import STORED, stored_history
@@ -155,8 +156,9 @@ class LogFiles:
 
 
 def as_quoted(line: str) -> str:
-    """A line as findings show it."""
-    return shorten(line.strip().replace("\t", " "), MAX_QUOTED)
+    """A line as findings show it. Its header takes no room from its message."""
+    line = line.strip().replace("\t", " ")
+    return line if len(line) <= MAX_QUOTED else shorten(line, find_message(line) + MAX_QUOTED)
 
 
 def find_texts(trace: Trace) -> dict[str, Text]:

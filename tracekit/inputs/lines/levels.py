@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from enum import IntEnum
 
 import numpy as np
@@ -10,6 +9,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
+from tracekit.english.headers import IN_CAPITALS, LEVEL_WORD, LEVELS
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import matching
@@ -26,36 +26,21 @@ class Level(IntEnum):
     FATAL = 5
 
 
-SPELLINGS = {
-    Level.DEBUG: "d . - 10 20 debug debu dbg dbug trace trac trc fine finer finest verbose",
-    Level.INFO: "i n * 30 info inf information notice note noti",
-    Level.WARN: "w # 40 warning warn wrn",
-    Level.ERROR: "e 50 error erro eror err severe",
-    Level.FATAL: "f c 60 fatal fata ftl panic pani critical crit emerg",
-}
 LEVEL_KEYS = ("level", "lvl", "severity", "levelname", "log.level", "@level", "@l", "s")
 HEADER = 120
 
-_BY_SPELLING = {word: level for level, words in SPELLINGS.items() for word in words.split()}
-_WORD = "|".join(word for word in _BY_SPELLING if len(word) > 2)
-IN_CAPITALS = _WORD.upper()
-"""Matches a level as most loggers write it in front of a message."""
+_BY_SPELLING = {word: Level[name] for name, words in LEVELS.items() for word in words.split()}
 _AS_KEY = (
     rf'(?i)(?:"(?:{"|".join(LEVEL_KEYS)})": ?|(?:^| )(?:level|lvl)=)"?'
-    rf"(?P<level>{_WORD}|[diwef]|[1-6]0)\b"
+    rf"(?P<level>{LEVEL_WORD}|[diwef]|[1-6]0)\b"
 )
 _IN_HEADER = (
     r"(?:^|\| )(?P<glog>[DIWEF])(?:\d{4,8} \d\d:|(?:, )?\[20\d\d-)"
     r"|\d:\d\d:\d\d\S* +(?P<letter>[DINWEFC]) +(?:\||[A-Z_-]+ +\[)"  # etcd and MongoDB
     r"|^(?:\d+:[A-Z]|\[\d+\]) .{6,12} \d\d:\d\d:\S+ (?P<redis>[.*#-]) "
     rf"|(?:^|[\s\[(<|:,-])(?P<capitals>{IN_CAPITALS})(?:$|[\s\[\])>|:,/])"
-    rf"|(?i:[\[<\t|] *(?P<delimited>{_WORD}) *[\]>\t|])"
-    rf"|(?i:(?:^|\d:\d\d:\d\d\S* +)(?P<first>{_WORD})(?::|  |\[))"
-)
-_BRACKETS = r"\[(?:[^\[\]]|\[[^\[\]]*\])*\]"
-_HEADER_PARTS = (
-    rf"(?:{_BRACKETS}(?: |(?=\[))|(?:{IN_CAPITALS}):? |[-|#] |[DINWEFC] \| |\d+:[A-Z] "
-    r"|(?:\w+\.){2,}[\w$]+ - )+"
+    rf"|(?i:[\[<\t|] *(?P<delimited>{LEVEL_WORD}) *[\]>\t|])"
+    rf"|(?i:(?:^|\d:\d\d:\d\d\S* +)(?P<first>{LEVEL_WORD})(?::|  |\[))"
 )
 
 
@@ -68,16 +53,6 @@ def read_levels(lines: pa.Array) -> Int64:
     headers = pc.utf8_slice_codeunits(lines.filter(is_open), 0, HEADER)
     levels[is_open] = _extract(headers, _IN_HEADER)
     return levels
-
-
-def without_header(message: str) -> str:
-    """Removes the level, the thread and the logger from the start of a line without a time.
-
-    >>> without_header("[myid:2] - ERROR [SyncThread:2:Journal@48] - The disk is full")
-    'The disk is full'
-    """
-    header = re.match(_HEADER_PARTS, message[: 4 * HEADER])
-    return (header and message[header.end() :]) or message
 
 
 def _extract(lines: pa.Array, expression: str) -> Int64:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.layout import Wording, in_order
 from tracekit.analysis.summary.model import LogSummary, Part
-from tracekit.base.words import shorten_within
+from tracekit.english.headers import shorten_line
 from tracekit.report.html.lines_privacy import WITHHELD
 
 HEADINGS = {
@@ -49,7 +49,7 @@ def list_sections(summary: LogSummary, shows_text: bool) -> list[Section]:
 
     def word(one: Quote) -> Row:
         texts = [wording.what(one), *(line.text for line in one.details)]
-        texts = [shorten_within(text, MAX_LENGTH) for text in texts] if shows_text else [WITHHELD]
+        texts = [shorten_line(text, MAX_LENGTH) for text in texts] if shows_text else [WITHHELD]
         return Row(wording.when(one), texts, wording.where(one), one.source)
 
     sections = []

@@ -56,6 +56,8 @@ class Shape:
     likeness: the largest share of a template's words that the lines have, if templates describe the
         log.
     breaks_at: if the lines look like the start or the end of a described one, where they break off.
+    quote: the first line as the terminal shows it, if known. A long one has lost its header, while
+        `example` keeps its start, by which lines are compared.
     """
 
     example: str
@@ -65,6 +67,7 @@ class Shape:
     dismiss: str = ""
     likeness: float = field(default=0.0, kw_only=True)
     breaks_at: str = field(default="", kw_only=True, compare=False)
+    quote: str = field(default="", kw_only=True, compare=False)
 
     def to_json(self) -> dict[str, Any]:
         """The shape's part of the JSON contract."""

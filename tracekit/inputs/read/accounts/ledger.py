@@ -581,8 +581,10 @@ class Ledger(Rejects):
             place = f"{self.source}:{self.line_of(group.lines[:1] + self.offset)[0]}"
             is_offered = clues.dismissed is not None and self._may_be_dismissed(group, trace)
             dismiss = dismissal(group.shape) if is_offered else ""
-            example = shorten(" ".join(group.example.split()))
-            shapes.append(Shape(example, place, number, group.fields, dismiss))
+            line = " ".join(group.example.split())
+            example = shorten(line)
+            quote = "" if example == line else _quote(line)
+            shapes.append(Shape(example, place, number, group.fields, dismiss, quote=quote))
         return tuple(sorted(shapes, key=lambda shape: shape.count))
 
     def _may_be_dismissed(self, group: _Group, trace: Trace | None) -> bool:
@@ -733,3 +735,10 @@ def count_records(rejects: Rejects, reader: str, used: int) -> Account:
         ignored=ignored,
         shapes=tuple(shapes),
     )
+
+
+def _quote(line: str) -> str:
+    """Shortens a long line for the terminal. Few runs have one, so the import waits until then."""
+    from tracekit.english.headers import shorten_line
+
+    return shorten_line(line)

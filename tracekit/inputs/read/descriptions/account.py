@@ -104,7 +104,7 @@ class Shapes:
         likeness = np.where(has_same_start, SAME_START + bonus, likeness)
         best = np.lexsort((-likeness, self.counts, -group))[:MAX_SHAPES]
         return [
-            Shape(self.log.text(row), self.log.place(row), int(number), likeness=float(share))
+            self.log.shape(row, int(number), float(share))
             for row, number, share in zip(
                 self.firsts[best], self.counts[best], likeness[best], strict=True
             )
@@ -221,7 +221,7 @@ class Accountant:
             firsts, counts = self._group_by_cells(selected, rows)
             rarest = order_by(counts, firsts)[:MAX_SHAPES]
             return [
-                Shape(self.log.text(row), self.log.place(row), int(number))
+                self.log.shape(row, int(number))
                 for row, number in zip(firsts[rarest], counts[rarest], strict=True)
             ]
         prefixes = (some.before[0].as_py() for some in self.matches if len(some.before))

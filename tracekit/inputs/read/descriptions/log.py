@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import clean, shorten
+from tracekit.english.headers import shorten_line
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.chunk_scope import ChunkScope
@@ -20,6 +21,7 @@ from tracekit.inputs.read.records.finding import Header, read_json_records
 from tracekit.inputs.read.records.table import SAMPLE, RecordTable, describe_filled
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.building.assemble import file_order
+from tracekit.trace.provenance.accounts import Shape
 
 
 @immutable
@@ -71,7 +73,15 @@ class DescribedLog:
 
     def text(self, row: int) -> str:
         """Returns a line, shortened for a message."""
-        return shorten(" ".join(self.texts_at(np.array([row]))[0].as_py()[:1000].split()), 200)
+        return shorten(self._start_of(row), 200)
+
+    def shape(self, row: int, count: int, likeness: float = 0.0) -> Shape:
+        """Returns the shape of `count` unmatched lines, given the first."""
+        quote = shorten_line(self._start_of(row), 200)
+        return Shape(self.text(row), self.place(row), count, likeness=likeness, quote=quote)
+
+    def _start_of(self, row: int) -> str:
+        return " ".join(self.texts_at(np.array([row]))[0].as_py()[:1000].split())
 
     def misfit(self, row: int, summary: str, at: str, help: str) -> TracekitError:
         """Returns error TK213 for a line that contradicts its meaning."""
