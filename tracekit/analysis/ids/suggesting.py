@@ -1,16 +1,19 @@
-"""Guesses ``--per``: the id is the kind of word whose values the most shapes of line share.
+"""Guesses ``--per``: the id is the kind of word that follows the most things through their steps.
 
-A host's name is in many shapes too, but it has few values, and each stays for the whole log.
+An order or a job takes several steps, most of them once. A thread or a host is in many shapes of
+line too, but it takes the same steps again and again. Where a word stands also tells: in a path
+it names a place, and in the logger's header it names the writer, unless a key says otherwise.
 """
 
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 
 import pyarrow as pa
 
+from tracekit.english.headers import IN_CAPITALS, find_message
 from tracekit.english.labels import BEFORE_ID
 from tracekit.inputs.lines.shapes import find_shapes
 from tracekit.inputs.lines.times import without_time
@@ -18,6 +21,8 @@ from tracekit.inputs.lines.times import without_time
 SAMPLED_LINES = 1500
 MAX_LINE = 600
 MIN_IDS = 8
+MAX_LOOPING = 1 / 3
+"""The share of ids that may repeat their steps, as retried jobs do."""
 _WORD = re.compile(r"(?<![\w.-])(?=[\w-]*\d)\w+(?:-\w+)*(?![\w-]|[.:]\d)")
 _KEY = re.compile(r"""([A-Za-z_][\w.-]*)(?:["']: ?|=)["']?$""")
 _LABEL = re.compile(r"(?<![\w-])[A-Za-z][A-Za-z_.]+[^\w{}\\.]{1,3}$")
@@ -30,25 +35,34 @@ def suggest_per(lines: Sequence[str]) -> str:
     lines = [without_time(line[:MAX_LINE]) for line in lines]
     shapes = find_shapes(pa.array(lines, pa.large_string())).codes.tolist()
     values_by_per = defaultdict(set)
-    shapes_by_value = defaultdict(set)
+    steps_by_value: dict[str, Counter[int]] = defaultdict(Counter)
     for line, shape in zip(lines, shapes, strict=True):
-        for per, value in _find_candidates(line):
+        candidates = list(_find_candidates(line))
+        for per, value in candidates:
             values_by_per[per].add(value)
-            shapes_by_value[value].add(shape)
+        for value in {value for _, value in candidates}:
+            steps_by_value[value][shape] += 1
 
     def score(per: str) -> int:
-        return sum(len(shapes_by_value[value]) - 1 for value in values_by_per[per])
+        return sum(len(steps_by_value[value]) - 1 for value in values_by_per[per])
 
-    likely = [
-        per
-        for per, values in values_by_per.items()
-        if per and MIN_IDS <= len(values) <= 1.25 * score(per)
-    ]
+    def is_id(per: str) -> bool:
+        values = values_by_per[per]
+        looping = sum(_is_looping(steps_by_value[value]) for value in values)
+        return MIN_IDS <= len(values) <= 1.25 * score(per) and looping <= MAX_LOOPING * len(values)
+
+    likely = filter(is_id, filter(None, values_by_per))
     return max(likely, key=lambda per: (score(per), "{id}" not in per), default="")
+
+
+def _is_looping(steps: Counter[int]) -> bool:
+    """Whether something repeats at least half of its steps."""
+    return 2 * sum(times > 1 for times in steps.values()) >= len(steps)
 
 
 def _find_candidates(line: str) -> Iterator[tuple[str, str]]:
     """Yields each word that may be an id, after the ``--per`` that would find it there."""
+    message = find_message(line)
     for word in _WORD.finditer(line):
         value = word[0]
         before = line[max(word.start() - 40, 0) : word.start()]
@@ -60,9 +74,20 @@ def _find_candidates(line: str) -> Iterator[tuple[str, str]]:
         per = ""
         if key := _KEY.search(before):
             per = key[1]
-        elif label := _LABEL.search(before):
+        elif (label := _LABEL.search(before)) and _names_id(label[0], word, message):
             per = f"{label[0]}{{id}}{_CLOSING.get(label[0][-1], '')}"
         if not is_number:
             yield per, value
         elif BEFORE_ID.search(per.partition("{id}")[0]):
             yield per, f"{per} {value}"
+
+
+def _names_id(label: str, word: re.Match[str], message: int) -> bool:
+    """Whether the text before a word can name it as an id.
+
+    message: where the line's header ends.
+    """
+    is_in_path = "/" in label or word.string.startswith(("/", "\\"), word.end())
+    is_level = re.match(rf"(?:{IN_CAPITALS})\b", label) is not None
+    is_writer = word.start() < message and not label.endswith(" ")
+    return not (is_in_path or is_level or is_writer)
