@@ -64,6 +64,17 @@ RACE = "WARNING: DATA RACE"
 CRASH = f"{ABORT}|{UNCAUGHT}|{GO_SIGNAL}|{RACE}|^{TRACEBACK}|crashed by signal"
 STOPPED_BY_USER = "KeyboardInterrupt|SystemExit|CancelledError"
 
+# Stack traces
+
+EXCEPTION = r"^(?:[\w$]+\.)*(?:[\w$]*Exception|[\w$]+(?:Error|Interrupt|Exit))[\w$]*(?::|$)"
+GO_FRAME = r"^\s+\S+\.(?:go|s):\d+(?: \+0x|$)"
+IN_STACK = (
+    rf'{GO_FRAME}|^\s*(?:$|Caused by:)|^\s+(?:at \S|File "|\.\.\. \d+ )|^goroutine \d+ [^\[]*\['
+    r"|^(?:During handling of|The above exception|\[signal |stack backtrace:|note: run with `RUST)"
+    r"|^PC=0x\w+ m=|^(?:r\w{1,5}|[cfg]s|lr|sp|pc|fault) +0x[0-9a-f]+$|^={18}$|^> {3}"
+    r"|^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x\w+ by |^Goroutine \d+ .* created at:$"
+)
+
 # Lines around a stall
 
 FATAL = (

@@ -230,3 +230,46 @@ def test_stack_frames_and_compiler_output_are_not_suggested(tmp_path, time):
 def test_a_json_record_is_suggested_by_its_message(tmp_path):
     record = '{"ts":1,"level":"info","msg":"oven lit","heat":{"top":200}}'
     assert suggest(tmp_path, [record]) == ['"msg":"oven lit" => VERB']
+
+
+DUMPS = {
+    "go": [
+        "SIGQUIT: quit",
+        "PC=0x46e1a1 m=0 sigcode=0",
+        "",
+        "goroutine 1 [running]:",
+        "main.bake(0xc01)",
+        "\t/src/oven.go:12 +0x1d",
+        "rax    0xca",
+    ],
+    "java": [
+        'Exception in thread "main" java.lang.IllegalStateException: cold',
+        "\tat shop.Oven.bake(Oven.java:12)",
+    ],
+    "python": [
+        "Traceback (most recent call last):",
+        '  File "oven.py", line 12, in bake',
+        "    heat(oven)",
+        "ValueError: too cold",
+    ],
+    "registers": ["10:00:00 RAX: 0000000000000001 RBX: ffff8801d9a3c000"] * 2,
+    "numbers": ["10:00:00 cpu 1 2 3 4 5 6"] * 2,
+}
+
+
+@pytest.mark.parametrize("name", DUMPS)
+def test_a_dump_gets_no_template(tmp_path, name):
+    events = ["10:00:00 oven 1 is hot"] * 2
+    assert suggest(tmp_path, events + DUMPS[name]) == ["oven {} is hot => VERB"]
+    (tmp_path / "a.log").write_text("\n".join(DUMPS[name]))
+    assert LogShapes([tmp_path / "a.log"]).as_options() == unknown_logs.NO_EVENTS
+
+
+def test_a_line_of_keys_and_numbers_gets_a_template(tmp_path):
+    assert suggest(tmp_path, ["oven=1 heat=200"]) == ["oven={} heat={} => VERB"]
+
+
+def test_few_templates_are_suggested_and_messages_come_first(tmp_path):
+    chatter = [f"{'bla ' * length}1" for length in range(1, 9)]
+    options = suggest(tmp_path, [*chatter[:4] * 3, *["sent bread to n2"] * 2, *chatter[4:]])
+    assert len(options) == 4 and options[0] == "sent bread to {} => VERB"

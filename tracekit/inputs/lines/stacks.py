@@ -6,19 +6,12 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.english.trouble import EXCEPTION, GO_FRAME, IN_STACK
 from tracekit.inputs.lines.levels import Level, read_levels
 from tracekit.inputs.lines.times import STAMPED
 from tracekit.trace.columns import matching
 
-_EXCEPTION = r"^(?:[\w$]+\.)*(?:[\w$]*Exception|[\w$]+(?:Error|Interrupt|Exit))[\w$]*(?::|$)"
 _TRACEBACK = r"^Traceback \(most recent"
-_GO_FRAME = r"^\s+\S+\.(?:go|s):\d+(?: \+0x|$)"
-_IN_STACK = (
-    rf'{_GO_FRAME}|^\s*(?:$|Caused by:)|^\s+(?:at \S|File "|\.\.\. \d+ )|^goroutine \d+ [^\[]*\['
-    r"|^(?:During handling of|The above exception|\[signal |stack backtrace:|note: run with `RUST)"
-    r"|^PC=0x\w+ m=|^(?:r\w{1,5}|[cfg]s|lr|sp|pc|fault) +0x[0-9a-f]+$|^={18}$|^> {3}"
-    r"|^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x\w+ by |^Goroutine \d+ .* created at:$"
-)
 _ABOVE_SOURCE = r"^_[_ ]* .* _+$|^\w+ = |^E |^\S+\.py:\d+: "
 """Matches the lines below which pytest lists a test's source code."""
 _TESTERS_LINE = r"^\s+(?:\w+\.go:\d+: |--- |\.\.\. Passed)"
@@ -27,7 +20,7 @@ _TESTERS_LINE = r"^\s+(?:\w+\.go:\d+: |--- |\.\.\. Passed)"
 def find_heads(lines: pa.Array) -> Int64:
     """Returns, for each line, the position of the line that it belongs to. That may be its own."""
     continues = np.zeros(len(lines), np.bool_)
-    is_unusual = matching(lines, rf"^(?:\s|{_IN_STACK}|{_EXCEPTION}|{_TRACEBACK})")
+    is_unusual = matching(lines, rf"^(?:\s|{IN_STACK}|{EXCEPTION}|{_TRACEBACK})")
     if is_unusual.any():  # Only these lines and their neighbors need a closer look.
         near = np.flatnonzero(is_unusual | np.roll(is_unusual, 1) | np.roll(is_unusual, -1))
         continues[near] = _find_continuations(lines.take(near))
@@ -36,10 +29,10 @@ def find_heads(lines: pa.Array) -> Int64:
 
 
 def _find_continuations(lines: pa.Array) -> Bool:
-    is_exception = matching(lines, _EXCEPTION)
+    is_exception = matching(lines, EXCEPTION)
     is_traceback = matching(lines, _TRACEBACK)
-    continues = matching(lines, _IN_STACK) | (is_exception & ~_of_line_above(is_exception))
-    continues[:-1] |= matching(lines, _GO_FRAME)[1:]  # Go prints the function above its frame.
+    continues = matching(lines, IN_STACK) | (is_exception & ~_of_line_above(is_exception))
+    continues[:-1] |= matching(lines, GO_FRAME)[1:]  # Go prints the function above its frame.
     continues[_find_logged(lines, is_traceback)] = True
 
     # Indentation counts only below a timestamp or in a stack trace, since some logs indent all lines.
@@ -73,7 +66,7 @@ def find_causes(lines: pa.Array, heads: Int64) -> Int64:
     below = np.flatnonzero(heads != np.arange(len(heads)))
     stacks = lines.take(below)
     is_cause = matching(
-        stacks, rf"{_EXCEPTION}|^(?:\w+\.)*[A-Z]\w+: |^\s*Caused by: \S|^\s+\d: \pL+ "
+        stacks, rf"{EXCEPTION}|^(?:\w+\.)*[A-Z]\w+: |^\s*Caused by: \S|^\s+\d: \pL+ "
     )
     is_cause = is_cause | matching(lines.take(below - 1), "^Caused by:$")  # as Rust prints it
     causes = np.full(len(heads), -1)
@@ -85,8 +78,8 @@ def find_frames(lines: pa.Array, heads: Int64) -> Bool:
     """Returns which lines of stack traces show the program's code, and not what happened."""
     below = np.flatnonzero(heads != np.arange(len(heads)))
     stacks = lines.take(below)
-    is_code = matching(stacks, _IN_STACK) & ~matching(stacks, r"^\s*Caused by: ")
-    is_code[:-1] |= matching(stacks, _GO_FRAME)[1:]
+    is_code = matching(stacks, IN_STACK) & ~matching(stacks, r"^\s*Caused by: ")
+    is_code[:-1] |= matching(stacks, GO_FRAME)[1:]
 
     # Python indents the source lines below the name of their file.
     is_indented = matching(stacks, r"^\s{4}") & (np.diff(below, prepend=0) == 1)

@@ -11,6 +11,7 @@ import numpy as np
 
 from tracekit.base import shell
 from tracekit.base.words import clean, count, listed, shorten
+from tracekit.english.trouble import CRASH, EXCEPTION, GO_FRAME, IN_STACK
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import HEAD, is_binary, read_start
@@ -20,7 +21,13 @@ from tracekit.inputs.parse.runners.headers import read_header
 from tracekit.inputs.parse.times.finding import TIMESTAMP
 from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.drafts.guesses import is_named, looks_like_raft
-from tracekit.inputs.read.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence
+from tracekit.inputs.read.drafts.line_shapes import (
+    MAX_LINE,
+    VALUE,
+    LineShape,
+    find_shapes,
+    is_sentence,
+)
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.read.drafts.prose.raft_lines import ELECTION, guess_raft_lines
 from tracekit.inputs.read.language.description import Description, MissingFieldError
@@ -29,6 +36,7 @@ from tracekit.inputs.read.language.verbs import describe_verbs
 from tracekit.inputs.read.records.selectors import parse_members, parse_selector
 from tracekit.inputs.read.records.table import describe_filled
 from tracekit.inputs.recognize.overview import open_tables, survey_tables
+from tracekit.inputs.recognize.server_line import Stage, stage_of
 from tracekit.trace.parquet import MAGIC
 
 MAX_BYTES = 2 << 20
@@ -36,7 +44,9 @@ BYTES_FOR_OPTIONS = 1 << 19
 """A few options need less of a log than a table of all its shapes does."""
 MAX_LINES = 30_000
 MAX_FILES = 64
-MAX_OPTIONS = 6
+MAX_GUESSES = 6
+MAX_OPTIONS = 4
+MAX_VALUES_PER_WORD = 3
 MAX_TEMPLATE = 72
 """A longer template is cut, so that its option fits 100 columns in an error's help."""
 MAX_EXAMPLE = 160
@@ -52,6 +62,13 @@ HINTS = {
 }
 """By guide, how to complete an option."""
 GUESSED = "These are guesses. Compare them with your log, then add them all to the command."
+NO_EVENTS = (
+    "No line says what a process did. If this is not the servers' own log, pass that instead.\n"
+    "Otherwise log each step with its process, as in: n1 leads term 4 (tracekit explain lines)"
+)
+_WORD = re.compile(r"[^\W\d]{2,}")
+_LABELED_VALUE = re.compile(r"\w+(?:\{\})? ?[=:] ?\{\}")
+_ADDRESS = re.compile(r"\b(?:0x[0-9a-f]+|00[0-9a-f]{6,14}|f{4}[0-9a-f]{12})\b")
 _STAMP = re.compile(rf"\d{{5}}|.{{0,40}}?(?:{TIMESTAMP})")
 _JSON_TEXT = re.compile(r'"(?P<key>[^"]+)": ?"(?P<text>[^"]*[^\W\d]{2}[^"]*)"')
 
@@ -138,10 +155,12 @@ class LogShapes:
             guide = "tables"
         elif looks_like_raft("\n".join(self.lines)):
             guide = "raft-lab"
-            guesses = guess_raft_lines(self._by_file)[:MAX_OPTIONS]
+            guesses = guess_raft_lines(self._by_file)[:MAX_GUESSES]
         else:
             guide = "lines"
         options = guesses or [f"{template} => VERB" for template in self._choose_templates(guide)]
+        if not options:
+            return NO_EVENTS
         return "\n".join(
             [
                 f"To check this run, say what its lines mean ({shell.command('explain', guide)}):",
@@ -153,7 +172,7 @@ class LogShapes:
 
     def _choose_templates(self, guide: str) -> list[str]:
         """Returns the templates of a few shapes that look like events of the run."""
-        shapes = _prefer(self.shapes, lambda shape: re.search(r"[^\W\d]{2}", shape.template))
+        shapes = list(filter(self._may_be_event, self.shapes))
         shapes = _prefer(shapes, self._is_logged)
         shapes = _prefer(shapes, lambda shape: VALUE in shape.template or len(shape.lines) > 1)
         if guide == "raft-lab":
@@ -162,12 +181,33 @@ class LogShapes:
         if len(templates) <= MAX_OPTIONS:
             return templates
 
-        # What matters is often rare, such as an election, so both ends are shown. But a long line
-        # that occurs once is more likely a banner than an event.
+        # Common lines come first, above all those that send, receive or apply something. What
+        # matters is often rare, such as an election, so both ends are shown. But a long line that
+        # occurs once is more likely a banner than an event.
         half = MAX_OPTIONS // 2
+        templates.sort(key=_tells_of_message, reverse=True)
         whole = {shape.template for shape in shapes}
         rare = sorted(templates[half:], key=lambda template: template in whole)
         return [*templates[:half], *rare[-half:]]
+
+    def _may_be_event(self, shape: LineShape) -> bool:
+        """Whether a verb could fit a shape: it has words to say what happened, and is no dump."""
+        position = min(shape.lines)
+        template = _cut(shape.template)
+        words = len(_WORD.findall(template))
+        if not words or template.count(VALUE) > MAX_VALUES_PER_WORD * words:
+            return False
+        has_only_labels = not _WORD.search(_LABELED_VALUE.sub("", template))
+        is_registers = has_only_labels and _ADDRESS.search(self.lines[position])
+        return not is_registers and not self._is_crash(position)
+
+    def _is_crash(self, position: int) -> bool:
+        """Whether a line announces a crash, or belongs to a stack trace."""
+        above = self.lines[position - 1] if position else ""
+        line, below, *_ = [*self.lines[position : position + 2], ""]
+        # Go prints the function above its frame, and Python prints the source below it.
+        is_code = re.match(GO_FRAME, below) or re.match(r'\s+File "', above)
+        return bool(is_code or re.search(f"{CRASH}|{IN_STACK}|{EXCEPTION}", line[:MAX_LINE]))
 
     @cached_property
     def _has_stamps(self) -> bool:
@@ -202,6 +242,11 @@ class LogShapes:
 def _prefer(shapes: list[LineShape], is_better: Callable[[LineShape], object]) -> list[LineShape]:
     """Returns the shapes that pass a test, or all of them if none does."""
     return list(filter(is_better, shapes)) or shapes
+
+
+def _tells_of_message(template: str) -> bool:
+    """Whether a template says that something was sent, received, applied or served."""
+    return stage_of(template.replace(VALUE, "n1"), ()) is not Stage.MENTIONED
 
 
 def _cut(template: str) -> str:
