@@ -51,6 +51,11 @@ def test_the_start_of_a_message_is_not_a_header(line):
     assert find_message(line) == 0
 
 
+@pytest.mark.parametrize("word", ["1.2.3.4.5.6.7.8.9.0.1.2 ", "1" * 90 + " ", "a.b" * 30 + " "])
+def test_a_line_of_many_names_is_searched_without_endless_backtracking(word):
+    assert find_message(word * 60) == 0
+
+
 def test_a_header_takes_no_room_from_the_message_of_a_finding():
     assert as_quoted(f"ERROR [{CONTEXT}] [{CONTEXT[:150]}] {MESSAGE}").endswith(MESSAGE)
 

@@ -41,7 +41,9 @@ _LIKELY_PART = (
     r"|[\w./-]+\[\d+\]: |\w+(?:(?:\.|::)[\w$]+)+(?<!Exception)(?<!Error): "
 )
 """Also matches a time, a place in the source, a program with its process id, and a logger."""
-_NAME = r"\S*(?:\d|\w[._:]+\w)\S* +|[DIWEF] +|[A-Z][a-z]{2} +(?=\d)|[\w-]+ +(?=\||\S+\[\d+\]: )"
+_NAME = (
+    r"(?=\S*?(?:\d|\w[._:]+\w))\S+ +|[DIWEF] +|[A-Z][a-z]{2} +(?=\d)|[\w-]+ +(?=\||\S+\[\d+\]: )"
+)
 """Matches a date, a host or a thread, but only the part that follows tells it from a message."""
 _NEXT_PART = rf" *(?:{_NAME}){{0,4}}?(?:{_LIKELY_PART}) *"
 _RECORD = r'(?:\{"|[\w.]+=).*?(?<![\w."])(?="?(?:msg|message)"?[=:])'
