@@ -31,6 +31,16 @@ nav:
       - getting-started/tutorial.md
       - getting-started/output.md
       - getting-started/report.md
+  - Start with your subject:
+      - start/clocks.md
+      - start/consistency.md
+      - start/isolation.md
+      - start/snapshots.md
+      - start/raft.md
+      - start/paxos-pbft.md
+      - start/commit.md
+      - start/locks.md
+      - start/dht.md
   - Guides:
       - guides/raft-lab.md
       - guides/cluster-down.md
@@ -42,7 +52,6 @@ nav:
       - guides/monitors.md
       - guides/what-to-log.md
       - guides/spans.md
-      - guides/transactions.md
       - guides/real-systems.md
       - guides/pytest.md
       - guides/ci.md
@@ -119,17 +128,8 @@ nav:
       - reference/compatibility.md
       - reference/glossary.md
   - Learn:
-      - A tour of the theory:
-          - learn/tour/README.md
-          - learn/tour/order.md
-          - learn/tour/snapshots.md
-          - learn/tour/consistency.md
-          - learn/tour/raft.md
-          - learn/tour/commit.md
-          - learn/tour/generals.md
-          - learn/tour/cap.md
-          - learn/tour/flp.md
       - learn/simulating.md
+      - learn/impossibility.md
       - reference/real-anomalies.md
   - Development:
       - development/contributing.md

@@ -76,5 +76,4 @@ def pages() -> Iterable[str]:
         *manual(),
         *(name.rpartition("/")[2] for name in (*manual(), *MOVED)),
     ]
-    chapters = (name.removeprefix("learn/") for name in manual())
-    return dict.fromkeys([*named, *chapters, *pages("anomalies"), *pages("errors")])
+    return dict.fromkeys([*named, *pages("anomalies"), *pages("errors")])

@@ -40,7 +40,7 @@ Examples:
   tracekit explain raft.commit-current-term
   tracekit explain stale-read
   tracekit explain TK201
-  tracekit explain tour
+  tracekit explain snapshots
   tracekit explain 'clock skew'""",
 )
 @click.argument("name", required=False, shell_complete=completion.offer(completion.pages))

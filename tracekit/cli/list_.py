@@ -168,5 +168,5 @@ _NEXT = {
         "next: tracekit analyze FILE --model NAME, or --model file.py:NAME (tracekit explain "
         "models)"
     ),
-    "samples": "next: tracekit analyze NAME, or tracekit explain tour for a guided tour",
+    "samples": "next: tracekit analyze NAME, or tracekit explain manual to choose a subject",
 }

@@ -1,4 +1,4 @@
-"""docs/guides/transactions.md says what happens."""
+"""docs/start/isolation.md says what happens."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 from tracekit.checks.consistency.ladder import IMPLIES
 
-PAGE = (Path(__file__).parents[2] / "docs/guides/transactions.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/start/isolation.md").read_text()
 
 
 def test_the_documented_hierarchy_matches_the_code() -> None:
