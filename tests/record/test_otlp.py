@@ -97,7 +97,7 @@ def test_the_stale_cache_of_the_shop_is_found(tmp_path: Path) -> None:
     ):
         assert fact in said
     assert analyze(read_trace(output, str(MAPPING))).verdict is Verdict.VIOLATED
-    assert MAPPING.read_text() in (ROOT / "docs/guides/spans.md").read_text("utf-8")
+    assert MAPPING.read_text() in (ROOT / "docs/reference/mapping.md").read_text("utf-8")
 
 
 @pytest.mark.slow

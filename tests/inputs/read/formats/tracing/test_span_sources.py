@@ -204,7 +204,8 @@ def test_a_history_in_several_files(tmp_path: Path, read: int, code: int) -> Non
 
 @pytest.mark.parametrize(("second", "verdict"), [("m2", Verdict.HOLDS), ("m1", Verdict.VIOLATED)])
 def test_messages_as_a_queue(tmp_path: Path, second: str, verdict: Verdict) -> None:
-    page = (Path(MAPPING).parents[1] / "guides/spans.md").read_text("utf-8")
+    reference = (Path(MAPPING).parents[1] / "reference/mapping.md").read_text("utf-8")
+    page = reference.partition("### Spans")[2]
     (tmp_path / "queue.toml").write_text(page.split("```toml")[2].partition("```")[0])
     spans = [
         span(k, "client", 2 * k, 2 * k + 1)
