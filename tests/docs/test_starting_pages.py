@@ -65,7 +65,7 @@ def test_a_merged_page_opens_by_its_released_names(former, current):
 
 
 def test_only_the_reference_shows_mappings():
-    tables = re.compile(r"(?m)^\[+(?:operation|event|csv|text|spans|templates)\b")
+    tables = re.compile(r"(?m)^\[+(?:operation|event|csv|text|spans|templates\.\w+)\]+$")
     pages = [page for page in ROOT.glob("docs/**/*.md") if tables.search(page.read_text("utf-8"))]
     assert pages and all(page.is_relative_to(ROOT / "docs/reference") for page in pages)
 
