@@ -41,7 +41,7 @@ ANOTHER_PER = (
 )
 
 
-class Doubt(NamedTuple):
+class DoubtedLines(NamedTuple):
     """Why some of the lines at which a rule seems broken prove nothing, and what would help."""
 
     applies: Bool
@@ -137,7 +137,7 @@ class Judge:
     def _cite(self, row: int) -> str:
         return f"{self.journal.place(row)} ({shorten_line(self.journal.quote(row), MAX_QUOTED)})"
 
-    def _find_broken(self) -> tuple[Bool, list[Doubt]]:
+    def _find_broken(self) -> tuple[Bool, list[DoubtedLines]]:
         if self.rule.form is Form.AT_MOST_ONCE:
             return self._find_repeated()
         if self.rule.form in (Form.NEVER, Form.NEVER_BOTH):
@@ -155,7 +155,7 @@ class Judge:
 
     # A step that is there twice
 
-    def _find_repeated(self) -> tuple[Bool, list[Doubt]]:
+    def _find_repeated(self) -> tuple[Bool, list[DoubtedLines]]:
         ids = self.lines.ids
         is_repeated = _repeats(ids)
         if not is_repeated.any():
@@ -175,7 +175,7 @@ class Judge:
             advice = (
                 "--repeats keep, if no line was logged or collected twice; otherwise --repeats drop"
             )
-            doubts.append(Doubt(is_copy & is_suspicious, why, advice))
+            doubts.append(DoubtedLines(is_copy & is_suspicious, why, advice))
         return is_repeated, doubts
 
     def _find_copies(self, lines: Mentions) -> Bool:
@@ -184,7 +184,7 @@ class Judge:
             lines.ids, texts, self.journal.times[lines.rows], self.journal.events[lines.rows]
         )
 
-    def _doubt_wordings(self) -> Iterator[Doubt]:
+    def _doubt_wordings(self) -> Iterator[DoubtedLines]:
         """If most ids have the word in two kinds of line, these probably report one step."""
         ids = self.lines.ids
         rows = self.lines.rows
@@ -202,20 +202,22 @@ class Judge:
             first, second = map(self._cite, distinct.rows_of(with_several.ids[0])[:2])
             text = f"most ids have it in different kinds of line, such as {first} and {second}"
             advice = 'a "quoted phrase" that only one kind of line has'
-            yield Doubt(is_new, Statement(Why.AMBIGUOUS, text), advice)
+            yield DoubtedLines(is_new, Statement(Why.AMBIGUOUS, text), advice)
 
     # A step that is not there
 
-    def _doubt_absence(self, order: Order, is_broken: Bool) -> Iterator[Doubt]:
+    def _doubt_absence(self, order: Order, is_broken: Bool) -> Iterator[DoubtedLines]:
         step = self.steps[-1]
         everywhere = np.ones(len(self.lines), np.bool_)
         if step.near_spellings:
-            yield Doubt(everywhere, Statement(Why.AMBIGUOUS, "the rule may be misspelled"), "")
+            yield DoubtedLines(
+                everywhere, Statement(Why.AMBIGUOUS, "the rule may be misspelled"), ""
+            )
         if self.gap:
-            yield Doubt(everywhere, self.gap, "")
+            yield DoubtedLines(everywhere, self.gap, "")
         if order.obstacle:
             advice = "" if order.untimed else "--skew 25ms, if the logs are in one time zone"
-            yield Doubt(order.has_unordered(), order.obstacle, advice)
+            yield DoubtedLines(order.has_unordered(), order.obstacle, advice)
         if self.settings.order is None:
             is_close = order.has_close_stranger(is_broken, below=self.rule.form is Form.ONLY_AFTER)
             why = Statement(
@@ -223,31 +225,31 @@ class Judge:
                 "the two steps are close, and different processes may have logged them",
             )
             advice = "--order times, if several processes share a file; otherwise --order lines"
-            yield Doubt(is_close, why, advice)
+            yield DoubtedLines(is_close, why, advice)
             text = "no time orders the two steps, and the table is newest first or partitioned"
             advice = "export the rows oldest first, or with finer times"
-            yield Doubt(order.has_swappable(), Statement(Why.ORDER_UNKNOWN, text), advice)
+            yield DoubtedLines(order.has_swappable(), Statement(Why.ORDER_UNKNOWN, text), advice)
         if len(step.strays):
             may_own = isin(self.lines.ids, self.stories.owners.find_possible(step.strays))
             why = Statement(Why.FIELD_MISSING, "a line without a known id may be the missing step")
-            yield Doubt(may_own, why, ANOTHER_PER)
+            yield DoubtedLines(may_own, why, ANOTHER_PER)
 
-    def _doubt_end(self, order: Order) -> Iterator[Doubt]:
+    def _doubt_end(self, order: Order) -> Iterator[DoubtedLines]:
         if self.settings.complete or self.settings.settle is not None:
             return
         if self.rule.within_ns is None:
             why = Statement(Why.NOT_SETTLED, "the logs may have been cut off before that step")
             advice = f"{COMPLETE}; or end the rule with a deadline, such as within 30s"
-            yield Doubt(np.ones(len(self.lines), np.bool_), why, advice)
+            yield DoubtedLines(np.ones(len(self.lines), np.bool_), why, advice)
         else:
             text = f"a log that may have {self.steps[-1].name} ends before the deadline"
             why = order.obstacle or Statement(Why.NOT_SETTLED, text)
-            yield Doubt(~order.is_covered(self.rule.within_ns), why, COMPLETE)
+            yield DoubtedLines(~order.is_covered(self.rule.within_ns), why, COMPLETE)
             text = f"a log with {self.steps[-1].name} begins only after that"
             is_older = order.may_precede_logs(self.rule.within_ns, self.stories.mentions)
-            yield Doubt(is_older, Statement(Why.EVENTS_MISSING, text), COMPLETE)
+            yield DoubtedLines(is_older, Statement(Why.EVENTS_MISSING, text), COMPLETE)
 
-    def _doubt_start(self, order: Order) -> Iterator[Doubt]:
+    def _doubt_start(self, order: Order) -> Iterator[DoubtedLines]:
         """A step that comes too late is a violation, unless it may be the retry of an unlogged one."""
         if self.settings.complete:
             return
@@ -255,7 +257,7 @@ class Judge:
             isin(self.lines.ids, self.partners.ids) & self._is_start_logged(order)[self.lines.ids]
         )
         why = Statement(Why.EVENTS_MISSING, "the logs may lack that step")
-        yield Doubt(~is_late, why, COMPLETE)
+        yield DoubtedLines(~is_late, why, COMPLETE)
 
     def _is_start_logged(self, order: Order) -> Bool:
         """Which ids begin with another step, as most do, or later than any id lasts."""

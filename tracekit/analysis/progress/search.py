@@ -31,7 +31,7 @@ from tracekit.analysis.progress.obstacles import (
     find_missing_evidence,
 )
 from tracekit.analysis.progress.overdue import Overdue, find_overdue
-from tracekit.analysis.progress.story import Doubt, as_notes, find_doubt, tell_story
+from tracekit.analysis.progress.story import StallDoubt, as_notes, find_doubt, tell_story
 from tracekit.analysis.progress.symptoms import (
     find_churn,
     find_death,
@@ -54,7 +54,7 @@ from tracekit.trace.provenance.accounts import DRAFTED, has_other_lines, joint_u
 from tracekit.trace.trace import Trace
 
 MAY_BE_INTENDED = "The test passed. If it cut off servers, describe those lines (=> disconnect)."
-Waits = list[tuple[Doubt, Overdue]]
+Waits = list[tuple[StallDoubt, Overdue]]
 
 
 @immutable
@@ -160,15 +160,15 @@ def search(
     )
 
 
-def _is_told(doubt: Doubt, overdue: Overdue, is_asked: bool, is_judged: bool) -> bool:
+def _is_told(doubt: StallDoubt, overdue: Overdue, is_asked: bool, is_judged: bool) -> bool:
     """Whether a wait is worth a story."""
-    if doubt <= Doubt.SILENT:
+    if doubt <= StallDoubt.SILENT:
         return True
     if overdue.is_long:
         return is_asked or not is_judged
-    if doubt is Doubt.SHORT and overdue.retries >= MIN_RETRIES:
+    if doubt is StallDoubt.SHORT and overdue.retries >= MIN_RETRIES:
         return True
-    return not is_judged and doubt is Doubt.SHORT and overdue.rounds >= MIN_REPEATS
+    return not is_judged and doubt is StallDoubt.SHORT and overdue.rounds >= MIN_REPEATS
 
 
 def _find_health(logs: Logs, waits: Waits) -> Health:
@@ -188,7 +188,9 @@ def _find_loops_since_work(logs: Logs, works: list[Work], waits: Waits, health: 
     A mere warning counts if nothing shows that requests are served.
     """
     closed = np.concatenate([NO_ROWS, *(work.closed for work in works)])
-    cut_off = {name for doubt, one in waits if doubt is Doubt.CUT_OFF for name in one.wait.waiting}
+    cut_off = {
+        name for doubt, one in waits if doubt is StallDoubt.CUT_OFF for name in one.wait.waiting
+    }
     finished = logs.execution.derive(chronology_of).last(closed)
     if finished < 0 and not is_of_real_servers(logs.trace):
         return set()
@@ -250,7 +252,7 @@ def _count_finished(works: list[Work]) -> Counter[str]:
 def _list_undescribed(works: list[Work], waits: Waits) -> list[str]:
     """Returns the lines that would show whether open work was done."""
     lines = [work.undescribed for work in works if work.undescribed and OPEN in work.closed]
-    if any(doubt is Doubt.UNREACHED for doubt, _ in waits):
+    if any(doubt is StallDoubt.UNREACHED for doubt, _ in waits):
         lines.append("the test cuts off a server (=> disconnect), or a server gets a message")
     return list(dict.fromkeys(lines))
 

@@ -27,7 +27,7 @@ from tracekit.trace.trace import Trace
 IF_STOPPED = "If the test stopped {name}, describe that line (=> crash or => disconnect)."
 
 
-class Doubt(IntEnum):
+class StallDoubt(IntEnum):
     """What else may explain a long wait. The first makes the best story."""
 
     NONE = 0
@@ -50,59 +50,59 @@ class Doubt(IntEnum):
 
 
 ADVICE = {
-    Doubt.NONE: "",
-    Doubt.MISREAD: "Some lines may have been misread. Say what they mean with --line.",
-    Doubt.FEW_ROUNDS: "The log shows too few attempts to be sure. Record a few more minutes.",
-    Doubt.LOOPING: "If the test cut off {name}, describe that line (=> disconnect).",
-    Doubt.SILENT: IF_STOPPED,
-    Doubt.UNDESCRIBED: "To be sure, describe the line in which {line}.",
-    Doubt.FAILING: "The latest attempts all failed, but a later one might still have succeeded.",
-    Doubt.SHORT: "The log ends too soon to say that the run is stuck.",
-    Doubt.LAPSED: "That leader was replaced, so the protocol may drop its work.",
-    Doubt.UNREACHED: IF_STOPPED,
-    Doubt.CUT_OFF: "The other servers go on, so this may be a minority that is cut off.",
+    StallDoubt.NONE: "",
+    StallDoubt.MISREAD: "Some lines may have been misread. Say what they mean with --line.",
+    StallDoubt.FEW_ROUNDS: "The log shows too few attempts to be sure. Record a few more minutes.",
+    StallDoubt.LOOPING: "If the test cut off {name}, describe that line (=> disconnect).",
+    StallDoubt.SILENT: IF_STOPPED,
+    StallDoubt.UNDESCRIBED: "To be sure, describe the line in which {line}.",
+    StallDoubt.FAILING: "The latest attempts all failed, but a later one might still have succeeded.",
+    StallDoubt.SHORT: "The log ends too soon to say that the run is stuck.",
+    StallDoubt.LAPSED: "That leader was replaced, so the protocol may drop its work.",
+    StallDoubt.UNREACHED: IF_STOPPED,
+    StallDoubt.CUT_OFF: "The other servers go on, so this may be a minority that is cut off.",
 }
 STATES = {
-    Doubt.NONE: State.STUCK,
-    Doubt.SHORT: State.NOTED,
-    Doubt.LAPSED: State.NOTED,
-    Doubt.CUT_OFF: State.NOTED,
+    StallDoubt.NONE: State.STUCK,
+    StallDoubt.SHORT: State.NOTED,
+    StallDoubt.LAPSED: State.NOTED,
+    StallDoubt.CUT_OFF: State.NOTED,
 }
 """Any other doubt leaves a suspicion."""
 
 
-def find_doubt(overdue: Overdue, logs: Logs) -> Doubt:
+def find_doubt(overdue: Overdue, logs: Logs) -> StallDoubt:
     """Decides whether a wait that is too long means that the run is stuck."""
     if overdue.wait.has_lapsed:
-        return Doubt.LAPSED
+        return StallDoubt.LAPSED
     if overdue.work.undescribed:
-        return Doubt.UNDESCRIBED if overdue.is_long else Doubt.SHORT
+        return StallDoubt.UNDESCRIBED if overdue.is_long else StallDoubt.SHORT
     doubt = _find_other_explanation(overdue, logs)
     if overdue.lacks_rounds:
-        doubt = max(doubt, Doubt.FEW_ROUNDS)
+        doubt = max(doubt, StallDoubt.FEW_ROUNDS)
     if overdue.has_only_failed:
-        doubt = max(doubt, Doubt.FAILING)
-    return doubt if overdue.is_long else max(doubt, Doubt.SHORT)
+        doubt = max(doubt, StallDoubt.FAILING)
+    return doubt if overdue.is_long else max(doubt, StallDoubt.SHORT)
 
 
-def _find_other_explanation(overdue: Overdue, logs: Logs) -> Doubt:
+def _find_other_explanation(overdue: Overdue, logs: Logs) -> StallDoubt:
     wait = overdue.wait
     if overdue.work.may_be_abandoned:
-        return Doubt.SILENT
+        return StallDoubt.SILENT
     if wait.done_by:
         if not is_silent(wait.done_by, overdue, logs):
-            return Doubt.CUT_OFF
+            return StallDoubt.CUT_OFF
         if logs.of(wait.done_by) is overdue.log:
-            return Doubt.SILENT
+            return StallDoubt.SILENT
     if wait.is_local and not overdue.is_confirmed:
         if is_silent(overdue.owner, overdue, logs):
-            return Doubt.SILENT
+            return StallDoubt.SILENT
         if wait.is_cut_off or _campaigns(overdue):
-            return Doubt.CUT_OFF
+            return StallDoubt.CUT_OFF
         if not _receives(overdue):
-            return Doubt.LOOPING if _loops_alone(overdue) else Doubt.UNREACHED
+            return StallDoubt.LOOPING if _loops_alone(overdue) else StallDoubt.UNREACHED
     is_misread = any(_may_be_misread(account, overdue, logs) for account in logs.trace.accounts)
-    return Doubt.MISREAD if is_misread else Doubt.NONE
+    return StallDoubt.MISREAD if is_misread else StallDoubt.NONE
 
 
 def _may_be_misread(account: Account, overdue: Overdue, logs: Logs) -> bool:
@@ -151,7 +151,7 @@ def _find_late_lines(overdue: Overdue) -> tuple[Stretch, Bool]:
     return stretch, stretch.later_half(start) & stretch.subjects.among([overdue.owner])
 
 
-def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
+def tell_story(waits: Sequence[tuple[StallDoubt, Overdue]], logs: Logs) -> Stall:
     """Tells the first wait with the least doubt. Work is listed after the work that it needs."""
     doubt, root = min(waits, key=lambda pair: pair[0])
     trace = logs.trace
@@ -175,7 +175,7 @@ def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
 
     bystanders = {*faults.stopped, *wait.bystanders}
     for its_doubt, other in waits:
-        if its_doubt is Doubt.CUT_OFF and doubt is not Doubt.CUT_OFF:
+        if its_doubt is StallDoubt.CUT_OFF and doubt is not StallDoubt.CUT_OFF:
             bystanders.update(other.wait.waiting)
     has_fallen_silent = wait.is_local and is_silent(root.owner, root, logs)
     return Stall(
@@ -207,8 +207,8 @@ def as_notes(sentences: Iterable[tuple[str, int]], trace: Trace) -> tuple[Note, 
     return tuple(notes)
 
 
-def _advise(doubt: Doubt, root: Overdue) -> str:
-    if doubt is Doubt.SILENT and root.wait.advice:
+def _advise(doubt: StallDoubt, root: Overdue) -> str:
+    if doubt is StallDoubt.SILENT and root.wait.advice:
         return root.wait.advice
     return ADVICE[doubt].format(name=root.wait.done_by or root.owner, line=root.work.undescribed)
 

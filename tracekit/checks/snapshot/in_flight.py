@@ -71,7 +71,7 @@ MAY_BE_ELSEWHERE = Statement(
     "some messages do not show that they go from one recording process to another (peer, message)",
 )
 INCOMPARABLE = (MAY_USE_OTHER_NAMES, MAY_OVERLAP, MAY_BE_PRINTED_LATE, MAY_BE_ELSEWHERE)
-Doubt = tuple[Bool, Statement]
+DoubtedCases = tuple[Bool, Statement]
 """The channel states in which something may explain a difference, and what that is."""
 
 
@@ -220,7 +220,7 @@ class ChannelStates:
             )
 
     def _forbid(
-        self, anomaly: str, sentence: str, broken: Bool | Pairs, *doubts: Doubt, **words: Any
+        self, anomaly: str, sentence: str, broken: Bool | Pairs, *doubts: DoubtedCases, **words: Any
     ) -> Finding:
         """Reports the broken states. One that a doubt covers is only suspected."""
         s = self.s
@@ -244,7 +244,7 @@ class ChannelStates:
                 finding = replace(finding, reasons=(reason,), suspected=(suspected,))
         return replace(finding, broken=cases.tolist())
 
-    def _doubt_comparison(self, anomaly: str) -> Iterator[Doubt]:
+    def _doubt_comparison(self, anomaly: str) -> Iterator[DoubtedCases]:
         """Yields the signs that the log does not show what was in flight."""
         r = self.r
         s = self.s

@@ -17,7 +17,7 @@ from tracekit.analysis.progress.obstacles import (
 )
 from tracekit.analysis.progress.outages.telling import Period, describe, tell
 from tracekit.analysis.progress.overdue import Overdue
-from tracekit.analysis.progress.story import Doubt
+from tracekit.analysis.progress.story import StallDoubt
 from tracekit.analysis.stall import (
     LONG_OUTAGE_NS,
     MAX_OUTAGES,
@@ -38,7 +38,7 @@ from tracekit.checks.rules.work import chronology_of
 from tracekit.vocabulary import server
 
 
-def find_health(logs: Logs, waits: Sequence[tuple[Doubt, Overdue]]) -> Health:
+def find_health(logs: Logs, waits: Sequence[tuple[StallDoubt, Overdue]]) -> Health:
     """Reads the servers' timeline. `waits` are the waits for service, short ones included."""
     trace = logs.trace
     outages = _find_past_outages(logs)
@@ -49,7 +49,7 @@ def find_health(logs: Logs, waits: Sequence[tuple[Doubt, Overdue]]) -> Health:
     owners = {
         overdue.owner
         for doubt, overdue in waits
-        if doubt is not Doubt.CUT_OFF and (overdue.is_long or not is_tested)
+        if doubt is not StallDoubt.CUT_OFF and (overdue.is_long or not is_tested)
     }
     for ending in logs.execution.derive(endings_of):
         if owners.isdisjoint(ending.view.names[code] for code in ending.waiting):

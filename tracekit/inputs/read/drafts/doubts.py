@@ -42,8 +42,8 @@ from tracekit.inputs.read.drafts.guesses import (
 from tracekit.inputs.read.drafts.log_columns import (
     LIKE_A_PROCESS,
     SAMPLE,
-    Doubt,
     LogColumns,
+    OpenQuestion,
     Strings,
     as_key,
     inline,
@@ -75,11 +75,11 @@ def with_doubts(
     return with_questions(lines, [*trial.doubts(), *other_readings(mapping, log)])
 
 
-def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
+def with_questions(lines: list[str], questions: Iterable[OpenQuestion]) -> list[str]:
     """Inserts each question above the draft's line that it concerns, unless that line has one."""
     lines = list(lines)
     table = next(k for k, line in enumerate(lines) if line.strip("[]") in ("event", "operation"))
-    doubts: dict[str, Doubt] = {}
+    doubts: dict[str, OpenQuestion] = {}
     for doubt in questions:
         key = f"{doubt.sort}.{as_key(doubt.target)} ="
         if not any(line.startswith(key) for line in lines):
@@ -177,7 +177,7 @@ class _Trial:
             or any("{}" in text or "..." in text for text in texts)
         )
 
-    def doubts(self) -> Iterator[Doubt]:
+    def doubts(self) -> Iterator[OpenQuestion]:
         if "f" in self.targets:
             yield from (
                 *self.clients(),
@@ -246,7 +246,7 @@ class _Trial:
             if not known and 1 < len({cells[k] for k in rows}) <= len(rows) / 2:
                 yield path, cells
 
-    def clients(self) -> Iterator[Doubt]:
+    def clients(self) -> Iterator[OpenQuestion]:
         """Without start times or call ids, each client must make only one call at a time.
 
         Everything depends on that.
@@ -258,7 +258,7 @@ class _Trial:
         begun = self.where("kind", "invoke")
         if begun:
             if len(self.repeated("kind", self.rows, "invoke")) > max(2, len(begun) / 4):
-                yield Doubt(
+                yield OpenQuestion(
                     "unsure",
                     "process",
                     "Calls from one process overlap. Which column identifies the client, "
@@ -273,7 +273,7 @@ class _Trial:
             re.search(r"(?i)client \{subject", template.text) for template in self.log.templates
         )
         if self.is_anonymous or not (named or all(CLIENT.search(name) for name in {*who} if name)):
-            yield Doubt(
+            yield OpenQuestion(
                 "unsure",
                 "process",
                 "Does each process make one call at a time? If not, give a `duration`.",
@@ -294,12 +294,12 @@ class _Trial:
             before[who] = self.of[target][k]
         return repeats
 
-    def times(self) -> Iterator[Doubt]:
+    def times(self) -> Iterator[OpenQuestion]:
         """Overlong calls excuse any result, and shifted calls make correct results look wrong."""
         took = [int(text) for text in self.of["duration"] if text]
         at = [int(text) for text in (*self.of["start"], *self.of["end"]) if text]
         if min(len(took), len(at)) > STATES and median(took) > (max(at) - min(at)) / 2:
-            yield Doubt(
+            yield OpenQuestion(
                 "unread",
                 "duration",
                 "Most calls last half of the run or longer. Are the units right?",
@@ -314,13 +314,13 @@ class _Trial:
             self.reads_of_the_future(target, taken_as) for taken_as in (target, OTHER_END[target])
         )
         if took and (untested or here > there):
-            yield Doubt(
+            yield OpenQuestion(
                 "unsure",
                 target,
                 f"Is this time really the `{target}` of a call, or its `{OTHER_END[target]}`?",
             )
 
-    def units(self) -> Iterator[Doubt]:
+    def units(self) -> Iterator[OpenQuestion]:
         """A unit that the log does not give decides how long calls are.
 
         Other units may fit the calls as well.
@@ -357,7 +357,7 @@ class _Trial:
                 readings.append(_in_unit(path, unit, evidence))
 
             if readings:
-                yield Doubt("unsure", target, readings)
+                yield OpenQuestion("unsure", target, readings)
 
     def _stated_unit(self, target: str) -> str | None:
         (path,) = self.sources(target)
@@ -386,20 +386,20 @@ class _Trial:
 
         return fmean(is_overlap) if is_overlap else float(scale > 1)
 
-    def leases(self) -> Iterator[Doubt]:
+    def leases(self) -> Iterator[OpenQuestion]:
         """A lease is compared with times, so both units matter."""
         leases = self.sources("lock.lease_ns")
         if not leases:
             return
         if any(map(self.log.has_guessed_unit, self.sources("time_ns"))):
             for sort in BOTH:
-                yield Doubt(
+                yield OpenQuestion(
                     sort, "time_ns", "Leases are compared with these times. Is their unit right?"
                 )
             return
         is_long = any(int(text) >= 100 * UNITS["s"] for text in self.of["lock.lease_ns"] if text)
         if is_long and self.log.has_guessed_unit(leases[0]) and self.log.units[leases[0]] == "s":
-            yield Doubt(
+            yield OpenQuestion(
                 "unsure",
                 "lock.lease_ns",
                 [_in_unit(leases[0], "ms", "the leases would last minutes")],
@@ -425,13 +425,13 @@ class _Trial:
                 too_early += 1
         return too_early
 
-    def statements(self) -> Iterator[Doubt]:
+    def statements(self) -> Iterator[OpenQuestion]:
         """A transaction is judged by all of its statements, and a row by a single value."""
         if "transaction" not in self.targets:
             return
         if len(self.log.table) > self.log.present(MEANING).sum():
             for sort in BOTH:
-                yield Doubt(
+                yield OpenQuestion(
                     sort,
                     "transaction",
                     "Some lines are not mapped. Is any of them a statement, or a statement's "
@@ -441,13 +441,13 @@ class _Trial:
         if not _is_determined(
             fields, [k for k, field in enumerate(fields) if field], self.of["key"]
         ):
-            yield Doubt(
+            yield OpenQuestion(
                 "unsure",
                 "key",
                 "Statements use several fields of one row. Should the key `join` the `field`?",
             )
 
-    def outcomes(self) -> Iterator[Doubt]:
+    def outcomes(self) -> Iterator[OpenQuestion]:
         """A spare column may mark failed calls.
 
         Nobody reads such writes, and such reads return nothing.
@@ -455,7 +455,7 @@ class _Trial:
         ok_rows = self.succeeded(*filter(None, {*self.of["f"]}))
         responses = len(self.events("f")) - len(self.where("kind", "invoke"))
         if (len(ok_rows) + 1) * 2 < responses:
-            yield Doubt(
+            yield OpenQuestion(
                 "unread",
                 "outcome",
                 "Most calls do not count as ok. Which words of the log mean success?",
@@ -466,7 +466,7 @@ class _Trial:
         ]
         silent = next((text for text in writes if not outcome_of(text.replace(".", " "))), None)
         if silent and any(outcome_of(text.replace(".", " ")) == "ok" for text in writes):
-            yield Doubt(
+            yield OpenQuestion(
                 "unsure",
                 "outcome",
                 f"Other writes say that they succeeded. Did writes like `{silent}` succeed too?",
@@ -485,13 +485,13 @@ class _Trial:
 
             states_without_effect = states - {cells[k] for k in effective_rows}
             if states_without_effect:
-                yield Doubt(
+                yield OpenQuestion(
                     "unsure",
                     "outcome",
                     f"Does `{path}` say whether a call took effect? If so, map it.",
                 )
 
-    def keys(self) -> Iterator[Doubt]:
+    def keys(self) -> Iterator[OpenQuestion]:
         """A spare column is part of the key if reads see only writes with the same value in it."""
         rows = self.where("f", "read", "write")
         for path, cells in self.dividers(rows):
@@ -504,19 +504,19 @@ class _Trial:
             agreeing = sum(cells[read] == cells[write] for read, write in self.reads_from)
             mostly_agree = agreeing >= 0.9 * len(self.reads_from)
             if mostly_agree and not _is_determined(cells, rows, self.of["f"]):
-                yield Doubt(
+                yield OpenQuestion(
                     "unsure",
                     "key",
                     f"Is `{path}` the key, or part of it? If so, map it. "
                     "Use `join` for several columns.",
                 )
 
-    def values(self) -> Iterator[Doubt]:
+    def values(self) -> Iterator[OpenQuestion]:
         """Most reads of a register should return something that was written."""
         target = "answer" if self.mapping.operation else "value"
         odd = {f for f in self.of["f"] if f} - {*CALLS.values(), *TIMELESS, *BOUNDS}
         if odd and self.where("f", "write"):
-            yield Doubt(
+            yield OpenQuestion(
                 "unsure", "f", f"Is the call `{min(odd)}` a read, a write, or something to ignore?"
             )
         if not self.where("f", "write") or self.where("f", "cas", "append", *COUNTING, "add"):
@@ -530,27 +530,27 @@ class _Trial:
         no_write_is_seen = len(reads) > 3 and seen.isdisjoint(written)
         if most_are_unwritten or no_write_is_seen:
             for sort in BOTH:
-                yield Doubt(
+                yield OpenQuestion(
                     sort,
                     target,
                     "Most reads return values that were never written. "
                     "Which columns hold the values?",
                 )
 
-    def processes(self) -> Iterator[Doubt]:
+    def processes(self) -> Iterator[OpenQuestion]:
         """A single process trivially agrees with itself.
 
         It seems inconsistent if it really stands for several.
         """
         if self.is_anonymous and self.skips_values and "lock.holder" not in self.targets:
             for sort in BOTH:
-                yield Doubt(
+                yield OpenQuestion(
                     sort,
                     "process",
                     "Are all lines about one process? If not, which column names the process?",
                 )
 
-    def scopes(self, target: str) -> Iterator[Doubt]:
+    def scopes(self, target: str) -> Iterator[OpenQuestion]:
         """A spare column may say that events concern different objects, or did not happen."""
         who = self.of["process"]
         rows = self.where("raft.role", "leader") if target == "raft.term" else self.events(target)
@@ -566,9 +566,9 @@ class _Trial:
                     f"Does `{path}` change what a line means? If so, map it, or select lines with "
                     "`only`."
                 )
-                yield Doubt("unsure", target, question)
+                yield OpenQuestion("unsure", target, question)
 
-    def locks(self) -> Iterator[Doubt]:
+    def locks(self) -> Iterator[OpenQuestion]:
         """A holder should alternate between acquiring and releasing.
 
         If not, some message may lack a meaning.
@@ -577,7 +577,7 @@ class _Trial:
             any("{lock}" in template.text for template in self.log.templates)
             and "lock.name" not in self.targets
         ):
-            yield Doubt(
+            yield OpenQuestion(
                 "unsure",
                 "lock.name",
                 "Only some templates name their lock. Is there more than one lock?",
@@ -587,7 +587,7 @@ class _Trial:
 
         rows = self.where("name", "lock.grant", "lock.release", "lock.expire")
         if self.repeated("name", rows, "lock.grant") and "lock.lease_ns" not in self.targets:
-            yield Doubt(
+            yield OpenQuestion(
                 "unsure",
                 "name",
                 "A process acquires a lock twice in a row. Does another message release it?",
@@ -595,13 +595,13 @@ class _Trial:
 
         are_mostly_releases = 2 * len(self.where("name", "lock.release")) > len(rows)
         if are_mostly_releases or self.repeated("name", rows, "lock.release"):
-            yield Doubt(
+            yield OpenQuestion(
                 "unread",
                 "name",
                 "A process releases a lock that it never acquired. Does another message grant it?",
             )
 
-    def clocks(self) -> Iterator[Doubt]:
+    def clocks(self) -> Iterator[OpenQuestion]:
         """A process's clock seldom goes back, even in a faulty run.
 
         If it often does, it may not be the process's.
@@ -612,7 +612,7 @@ class _Trial:
             goes_back = [step < 0 for step in self.steps(target)]
             is_frequent = sum(goes_back) > max(STATES, len(goes_back) / 10)
             if is_frequent or (self.is_anonymous and any(goes_back) and self.skips_values):
-                yield Doubt(
+                yield OpenQuestion(
                     "unsure",
                     target,
                     "A process's clock often goes backward. Are this column and `process` mapped "
@@ -637,7 +637,7 @@ class _Trial:
         has_clocks = all(self.of[target][k] for k in self.events("f"))
         return has_clocks and min(self.steps(target), default=1) > 0
 
-    def containers(self) -> Iterator[Doubt]:
+    def containers(self) -> Iterator[OpenQuestion]:
         """Both queues and stacks have push and pop."""
         texts = [template.text.lower() for template in self.log.templates]
         is_queue = any(
@@ -650,14 +650,14 @@ class _Trial:
             and any(re.search(r"\bpop\b", text) for text in texts)
         ):
             for sort in BOTH:
-                yield Doubt(
+                yield OpenQuestion(
                     sort,
                     "f",
                     'Is this a queue? If it is a stack, give the templates the meanings "push" '
                     'and "pop".',
                 )
 
-    def messages(self) -> Iterator[Doubt]:
+    def messages(self) -> Iterator[OpenQuestion]:
         """A log is seldom only about its clocks and the delivery of messages."""
         has_clocks = bool(self.targets & {"lamport", "vclock"})
         has_messages = bool(self.where("kind", "send", "receive"))
@@ -665,7 +665,7 @@ class _Trial:
         subject = None if self.is_asked and has_clocks else subject
         if not (has_clocks or has_messages):  # the log may still be joined with one that passes
             if subject or any(map(any_of("@basic_calls").fullmatch, self.words)):
-                yield Doubt(
+                yield OpenQuestion(
                     "unread",
                     "kind",
                     "No check can use this log yet, but some of its lines look like events. "
@@ -676,15 +676,15 @@ class _Trial:
                 f"The log seems to be about {subject}, but only clocks and messages are checked. "
                 "Map its fields."
             )
-            yield Doubt("unread", "kind", question)
+            yield OpenQuestion("unread", "kind", question)
         elif not has_clocks and (self.skips_values or self.where("kind", "internal")):
             question = (
                 "Only sends and receives are checked. If the log has clocks or protocol fields, "
                 "map them."
             )
-            yield Doubt("unread", "kind", question)
+            yield OpenQuestion("unread", "kind", question)
         elif "vclock" not in self.targets and (path := self.unused_vector_clock()):
-            yield Doubt(
+            yield OpenQuestion(
                 "unread",
                 "kind",
                 f"`{path}` looks like a vector clock. Map it to `vclock` to check it.",

@@ -82,7 +82,7 @@ class Tables:
     unused: tuple[str, ...] = ()
 
 
-class Doubt(NamedTuple):
+class OpenQuestion(NamedTuple):
     """A question about the draft's line for `target`.
 
     sort: "unsure" if a reported violation may be false, or "unread" if a violation may be missed.

@@ -23,7 +23,7 @@ from tracekit.inputs.read.drafts.guesses import (
     listed,
     meaning,
 )
-from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Source
+from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion, Source
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.reader import mapped_columns
@@ -34,7 +34,7 @@ NUMBERED = r"\b([A-Za-z_]+)(?: ?[=:] ?| )\d"
 Columns = Mapping[str, Values]
 
 
-def other_readings(mapping: MappingFile, log: LogColumns) -> Iterator[Doubt]:
+def other_readings(mapping: MappingFile, log: LogColumns) -> Iterator[OpenQuestion]:
     """Yields the questions about the first table of a draft."""
     columns = mapped_columns(log.table, mapping.operation or mapping.events[0])
     yield from _fixed_words(columns, log)
@@ -45,7 +45,7 @@ def other_readings(mapping: MappingFile, log: LogColumns) -> Iterator[Doubt]:
         readings["raft.term"] = list(_other_terms(columns, log))
     if "lock.name" in columns and columns["lock.name"].labels == ["leadership"]:
         readings["lock.name"] = list(_unseen_terms(columns, log))
-    yield from (Doubt("unsure", target, some) for target, some in readings.items() if some)
+    yield from (OpenQuestion("unsure", target, some) for target, some in readings.items() if some)
 
 
 def _reading(reading: str, evidence: str, source: Source) -> dict[str, Any]:
@@ -57,7 +57,7 @@ def _reading(reading: str, evidence: str, source: Source) -> dict[str, Any]:
     }
 
 
-def _fixed_words(columns: Columns, log: LogColumns) -> Iterator[Doubt]:
+def _fixed_words(columns: Columns, log: LogColumns) -> Iterator[OpenQuestion]:
     """A candidate or a peer that is one word in every line, and no process, tells nothing apart.
 
     It may name a process without a log, if it looks like the other names and the lines name nobody
@@ -76,7 +76,7 @@ def _fixed_words(columns: Columns, log: LogColumns) -> Iterator[Doubt]:
                 f"`{strangers[0]}` is the same in every line, and is not the name of a process"
             )
             reading = [{"if": f"another word gives {target}", "because": evidence}]
-            yield Doubt("unread", target, reading)
+            yield OpenQuestion("unread", target, reading)
 
 
 def _name_another(writers: Values, rows: Bool, log: LogColumns) -> bool:

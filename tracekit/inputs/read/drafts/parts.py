@@ -18,7 +18,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.doubts import with_doubts, with_questions
 from tracekit.inputs.read.drafts.guesses import has_word
-from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Tables, inline
+from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion, Tables, inline
 from tracekit.inputs.read.drafts.subjects import calls
 from tracekit.inputs.read.drafts.subjects.clocks import labels_lamport
 from tracekit.inputs.read.drafts.subjects.meanings import (
@@ -149,7 +149,7 @@ class Part:
                 "if": "each process has its own lock",
                 "because": "the lines do not name the lock",
             }
-            return with_questions(lines, [Doubt("unsure", "lock.name", [reading])])
+            return with_questions(lines, [OpenQuestion("unsure", "lock.name", [reading])])
         return lines
 
 

@@ -11,7 +11,7 @@ import numpy as np
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.read.drafts import echoes
 from tracekit.inputs.read.drafts.doubts import with_questions
-from tracekit.inputs.read.drafts.log_columns import SHOWN, Doubt, LogColumns, Tables, inline
+from tracekit.inputs.read.drafts.log_columns import SHOWN, LogColumns, OpenQuestion, Tables, inline
 from tracekit.inputs.read.drafts.omissions.arrays import Arrays
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
 from tracekit.inputs.read.drafts.omissions.lines import Omissions
@@ -94,7 +94,7 @@ class Writer:
     def _with_other_subjects(self, lines: list[str]) -> tuple[list[str], list[Part]]:
         """Adds the subjects of the other rows, what is still left out, and the rivals."""
         parts = [self.parts.main]
-        doubts: list[Doubt] = []
+        doubts: list[OpenQuestion] = []
         for other in self.parts.coexisting():
             if conditions := self.parts.conditions([*parts, other]):
                 parts.append(other)
@@ -102,7 +102,9 @@ class Writer:
             else:
                 evidence = f"the draft leaves out lines about {other.subject.topic}"
                 field = next(field for field in (*FIELDS, "kind") if field in other.columns)
-                doubts.append(Doubt("unread", field, [{"if": "that matters", "because": evidence}]))
+                doubts.append(
+                    OpenQuestion("unread", field, [{"if": "that matters", "because": evidence}])
+                )
         doubts += self.arrays.doubts(self.parts.main.paths("process"))
         omissions = Omissions(self.parts.log, parts, self.unmatched())
         lines = with_questions(lines, [*omissions.doubts(), *doubts])

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tracekit.inputs.read.drafts.guesses import has_word
-from tracekit.inputs.read.drafts.log_columns import Doubt, inline
+from tracekit.inputs.read.drafts.log_columns import OpenQuestion, inline
 
 Rows = list[dict[str, Any]]
 ALIKE = 0.6
@@ -40,7 +40,7 @@ class Arrays:
         condition = dict.fromkeys(telling[:1] or keys, "*")
         return [f"only = {inline(condition)}    # the rows of the longest array", ""]
 
-    def doubts(self, process: Sequence[str]) -> Iterator[Doubt]:
+    def doubts(self, process: Sequence[str]) -> Iterator[OpenQuestion]:
         """Yields the questions about the arrays.
 
         process: the columns that say who acts.
@@ -48,7 +48,7 @@ class Arrays:
         for path, rows in self.others.items():
             if any(has_word(name, "@evidence @in_array") for name in (path, *_keys(rows))):
                 question = f"The array `{path}` may have evidence, but is not read."
-                yield Doubt("unread", "kind", question)
+                yield OpenQuestion("unread", "kind", question)
 
         writers = [
             {tuple(str(row.get(key)) for key in process) for row in rows}
@@ -56,7 +56,7 @@ class Arrays:
         ]
         if sum(map(len, writers)) > len(set().union(*writers)):
             question = "Several arrays have rows of one process. Do they follow each other in time?"
-            yield Doubt("unsure", "process", question)
+            yield OpenQuestion("unsure", "process", question)
 
 
 def _keys(rows: Rows) -> set[str]:

@@ -15,7 +15,7 @@ from tracekit.base.arrays import Bool
 from tracekit.base.words import listed
 from tracekit.english.lists import WORDS
 from tracekit.inputs.read.drafts.guesses import has_word, is_logical_clock, words
-from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns
+from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion
 from tracekit.inputs.read.drafts.parts import Part
 from tracekit.inputs.read.drafts.subjects.labels import act_of, is_request, step_of
 
@@ -51,7 +51,7 @@ EVIDENCE = {
 """By topic."""
 
 
-def find_unread(log: LogColumns, parts: Sequence[Part]) -> Iterator[tuple[Doubt, Bool]]:
+def find_unread(log: LogColumns, parts: Sequence[Part]) -> Iterator[tuple[OpenQuestion, Bool]]:
     """Yields a question for each sort of evidence that is unread, with the rows that have it."""
     unused = unused_columns(log, parts)
     for part in parts if log.is_table else ():
@@ -61,7 +61,10 @@ def find_unread(log: LogColumns, parts: Sequence[Part]) -> Iterator[tuple[Doubt,
             if places:
                 names = listed(list(places)[:SHOWN])
                 question = f"The table seems to have {evidence.what} that are not read: {names}."
-                yield Doubt("unread", evidence.field, question), np.any([*places.values()], axis=0)
+                yield (
+                    OpenQuestion("unread", evidence.field, question),
+                    np.any([*places.values()], axis=0),
+                )
 
 
 def unused_columns(log: LogColumns, parts: Sequence[Part]) -> list[str]:

@@ -22,7 +22,7 @@ from tracekit.inputs.read.accounts.leftovers import mask, mask_names_too, signs_
 from tracekit.inputs.read.accounts.naming import CLOCKS, labels_of, naming
 from tracekit.inputs.read.drafts.echoes import REQUEST_ID, is_client, request_ids
 from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named, listed, words
-from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns
+from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion
 from tracekit.inputs.read.drafts.omissions.evidence import find_unread
 from tracekit.inputs.read.drafts.parts import Part
 from tracekit.inputs.read.drafts.subjects.labels import DROP, UNDER_WAY
@@ -100,7 +100,7 @@ class Omissions:
         self.texts = pa.concat_arrays([_with_labels(log, parts), others])
         self.left_out = ~self._padded(np.any([part.understood for part in parts], axis=0))
 
-    def doubts(self) -> Iterator[Doubt]:
+    def doubts(self) -> Iterator[OpenQuestion]:
         """Yields a question for each field that may have been left out."""
         is_asked = np.zeros_like(self.left_out)
         for doubt, rows in find_unread(self.log, self.parts):
@@ -111,7 +111,7 @@ class Omissions:
             if rows.any():
                 example = shorten(" ".join(self.lines[int(rows.argmax())].as_py().split()), 160)
                 evidence = clean(f"the draft leaves out {what}: `{example}`")
-                yield Doubt("unread", field, [{"if": "that matters", "because": evidence}])
+                yield OpenQuestion("unread", field, [{"if": "that matters", "because": evidence}])
 
     def _suspects(self) -> Iterator[tuple[str, Bool, str]]:
         """Yields a field that may be missing, the lines that may have it, and what those are."""
