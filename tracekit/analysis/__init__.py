@@ -1,6 +1,7 @@
 """From files and settings to a result. Every analysis starts in `analyst.py`.
 
 analyst.py       reads the runs, and decides whether each is checked whole or in parts
+batch.py         checks the many runs of one command
 config_file.py   reads the settings
 request.py       which checks run, and which of them decide
 whole.py         runs those checks on a run that fits in memory

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import click
 
 from tracekit.analysis.analyst import Analyst, Resources
+from tracekit.analysis.batch import Batch
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import NOT_CHECKED, without_digests
 from tracekit.base import shell
@@ -65,124 +66,148 @@ def check_files(
     enter = click.get_current_context().with_resource
     is_stopped = enter(interruptible())
     advance = enter(stages_and_tasks())
-    explains_few = report is None and not delivery.needs_all_details
-    analyst = enter(
-        Analyst(resources, advance, for_report=report is not None, explains_few=explains_few)
-    )
+    analyst = enter(Analyst(resources, advance, for_report=report is not None))
     enter(limited_to(resources.memory))
+    explains_few = report is None and not delivery.needs_all_details
     if explains_few:
         enter(without_digests())  # The terminal never shows them.
+    clear_progress = partial(advance, "", 0, 0)
 
     inputs = analyst.read(sources, config, read_with_progress)
-    advance("", 0, 0)
-    unused_settings = config.unused(list(sources.paths))
-    unknown = _select_unknown_logs(inputs, sources)
-    _warn_about_inputs(inputs, config, unused_settings, unknown)
+    clear_progress()
+    output = _Output(
+        arguments, sources, config, inputs, delivery, report, clear_progress=clear_progress
+    )
+    _warn_about_inputs(inputs, config, output.unused_settings, output.unknown_logs)
 
-    checked: list[CheckedRun] = []
-    pages: list[_Page] = []
-    among = len(inputs.runs) + len(inputs.errors)
-    are_many = among > FEW_RUNS and len(inputs.runs) > 1
-    is_fruitless = partial(_is_fruitless, verbose=delivery.verbose, are_many=are_many)
-    start_check = enter(check_progress(advance, named=len(inputs.runs) == 1))
     command = shell.command(*sys.argv[1:])
-    for paths, result in analyst.check_all(inputs.runs, config, command, start_check, is_stopped):
-        if isinstance(result, TracekitError):  # The other runs still get their verdicts.
-            advance("", 0, 0)
-            inputs.errors[paths[0]] = result
-            warn(str(result))
-            continue
+    batch = Batch(analyst, config, command, explains_few=explains_few, is_stopped=is_stopped)
+    start_check = enter(check_progress(advance, named=len(inputs.runs) == 1))
+    for paths, result in batch.check(inputs.runs, start_check):
+        if isinstance(result, TracekitError):
+            output.add_error(paths, result)
+        else:
+            output.add_result(paths, result)
+    clear_progress()
+    return output.finish(batch)
 
+
+class _Output:
+    """Collects the results of one command, and shows each at the right time.
+
+    A few runs are shown as soon as they are checked. Many runs are shown at the end, in groups.
+    *Fruitless* runs, whose drafts decide nothing, come last and share one summary with the logs in
+    unknown formats.
+    """
+
+    def __init__(
+        self,
+        arguments: Sequence[str],
+        sources: Files,
+        config: Config,
+        inputs: Inputs,
+        delivery: Delivery,
+        report: Report | None,
+        *,
+        clear_progress: Callable[[], None],
+    ) -> None:
+        self.arguments = arguments
+        self.sources = sources
+        self.config = config
+        self.inputs = inputs
+        self.delivery = delivery
+        self.report = report
+        self.clear_progress = clear_progress
+
+        self.unused_settings = config.unused(list(sources.paths))
+        self.unknown_logs = _select_unknown_logs(inputs, sources)
+        self.total = len(inputs.runs) + len(inputs.errors)
+        self.are_many = self.total > FEW_RUNS and len(inputs.runs) > 1
+        self.runs: list[CheckedRun] = []
+        self.pages: list[_Page] = []
+
+    def add_error(self, paths: Sequence[str], error: TracekitError) -> None:
+        """Shows why a run could not be checked. The other runs still get their verdicts."""
+        self.clear_progress()
+        self.inputs.errors[paths[0]] = error
+        warn(str(error))
+
+    def add_result(self, paths: Sequence[str], result: RunResult) -> None:
+        """Keeps a run's result, and shows it unless it has to wait for the others."""
         # An execution is large, so it is kept only for a report.
         execution = result.execution
-        result = replace(result, notes=(*result.notes, *unused_settings), execution=None)
-        if report and execution:
-            named = arguments if among == 1 else paths
-            options = as_options(config.settings(*paths).from_)
-            pages.append(_Page(result, execution, shell.inputs(named) + options))
+        result = replace(result, notes=(*result.notes, *self.unused_settings), execution=None)
+        if self.report and execution:
+            named = self.arguments if self.total == 1 else paths
+            options = as_options(self.config.settings(*paths).from_)
+            self.pages.append(_Page(result, execution, shell.inputs(named) + options))
 
-        run = delivery.apply_baseline(CheckedRun(result, tuple(paths)))
-        checked.append(run)
-        if not are_many and not is_fruitless(run) and NOT_CHECKED not in result:
-            advance("", 0, 0)
-            delivery.show_run(run, min(among, FEW_RUNS))
-    advance("", 0, 0)
+        run = self.delivery.apply_baseline(CheckedRun(result, tuple(paths)))
+        self.runs.append(run)
+        if not self.are_many and not self._is_fruitless(run) and NOT_CHECKED not in result:
+            self.clear_progress()
+            self.delivery.show_run(run, min(self.total, FEW_RUNS))
 
-    outcome = Outcome(checked, inputs.errors, len(inputs.skipped))
-    fruitless = list(filter(is_fruitless, checked))
-    groups: list[RunGroup] = []
-    if are_many and len(checked) > len(fruitless) and delivery.has_text:
-        from tracekit.cli.many_runs import show_runs
+    def finish(self, batch: Batch) -> int:
+        """Shows the runs that have waited, writes the requested files, and returns the exit code."""
+        outcome = Outcome(self.runs, self.inputs.errors, len(self.inputs.skipped))
+        fruitless = list(filter(self._is_fruitless, self.runs))
+        has_results = len(self.runs) > len(fruitless)
 
-        groups = show_runs(outcome, analyst, config, delivery, is_fruitless)
+        groups: list[RunGroup] = []
+        if self.are_many and has_results and self.delivery.has_text:
+            from tracekit.cli.many_runs import show_runs
 
-    unchecked = None
-    if unknown or fruitless:
-        from tracekit.cli.unchecked import UncheckedLogs
+            groups = show_runs(outcome, batch, self.delivery, self._is_fruitless)
+        unchecked = self._show_unchecked(fruitless, batch.analyst, follows_groups=bool(groups))
 
-        unchecked = UncheckedLogs(sources.paths, fruitless, unknown, analyst.unread_summary)
-        if groups:
-            delivery.log("")
-        unchecked.show(delivery)
-    else:
-        _suggest_lines(checked, sources.paths)
-    if left_out := sum(NOT_CHECKED in run.result for run in checked):
-        warn(f"interrupted: {count(left_out, 'run')} not checked")
-    return _finish(
-        outcome,
-        config,
-        delivery,
-        report,
-        pages=pages,
-        groups=groups,
-        fruitless=fruitless,
-        unchecked=unchecked,
-    )
+        outcome = self.delivery.write(outcome)
+        written_report = None
+        unwritten = list(outcome.unwritten)
+        if self.report and (self.pages or unchecked):
+            with collect_error(unwritten), status("writing the report"):
+                is_draft_wanted = any(self.config.settings(*run.files).from_ for run in fruitless)
+                if unchecked and not has_results and not is_draft_wanted:
+                    unchecked.write_page(self.report)
+                else:
+                    _write_report(self.pages, self.report, outcome, groups)
+                written_report = self.report.path
+        outcome = replace(outcome, unwritten=unwritten)
 
+        if has_results:
+            self.delivery.show_summary(outcome, written_report, groups)
+        elif unchecked:
+            unchecked.close(self.delivery, outcome.exit_code, written_report)
+        return outcome.exit_code
 
-def _finish(
-    outcome: Outcome,
-    config: Config,
-    delivery: Delivery,
-    report: Report | None,
-    *,
-    pages: Sequence[_Page],
-    groups: Sequence[RunGroup],
-    fruitless: Sequence[CheckedRun],
-    unchecked: UncheckedLogs | None,
-) -> int:
-    """Writes the requested files, prints the closing lines, and returns the exit code."""
-    has_results = len(outcome.runs) > len(fruitless)
-    outcome = delivery.write(outcome)
+    def _show_unchecked(
+        self, fruitless: list[CheckedRun], analyst: Analyst, *, follows_groups: bool
+    ) -> UncheckedLogs | None:
+        """Says what got no verdict. Returns the summary of such logs, if there is one."""
+        files = self.sources.paths
+        unchecked = None
+        if self.unknown_logs or fruitless:
+            from tracekit.cli.unchecked import UncheckedLogs
 
-    written_report = None
-    unwritten = list(outcome.unwritten)
-    if report and (pages or unchecked):
-        with collect_error(unwritten), status("writing the report"):
-            is_draft_wanted = any(config.settings(*run.files).from_ for run in fruitless)
-            if unchecked and not has_results and not is_draft_wanted:
-                unchecked.write_page(report)
-            else:
-                _write_report(pages, report, outcome, groups)
-            written_report = report.path
-    outcome = replace(outcome, unwritten=unwritten)
+            unchecked = UncheckedLogs(files, fruitless, self.unknown_logs, analyst.unread_summary)
+            if follows_groups:
+                self.delivery.log("")
+            unchecked.show(self.delivery)
+        else:
+            _suggest_lines(self.runs, files)
+        if left_out := sum(NOT_CHECKED in run.result for run in self.runs):
+            warn(f"interrupted: {count(left_out, 'run')} not checked")
+        return unchecked
 
-    if has_results:
-        delivery.show_summary(outcome, written_report, groups)
-    elif unchecked:
-        unchecked.close(delivery, outcome.exit_code, written_report)
-    return outcome.exit_code
+    def _is_fruitless(self, run: CheckedRun) -> bool:
+        """Whether a run gets no text of its own, but only a share in the summary of unchecked logs."""
+        result = run.result
+        needs_reasons = self.delivery.verbose or result.asked or PROGRESS in result
+        if needs_reasons or not is_fruitless_draft(result):
+            return False
+        from tracekit.report.ci.groups import find_test_failure
 
-
-def _is_fruitless(run: CheckedRun, *, verbose: bool, are_many: bool) -> bool:
-    """Whether a run gets no text of its own, but only a share in the summary of unchecked logs."""
-    result = run.result
-    needs_reasons = verbose or result.asked or PROGRESS in result
-    if needs_reasons or not is_fruitless_draft(result):
-        return False
-    from tracekit.report.ci.groups import find_test_failure
-
-    return not (are_many and find_test_failure(result))
+        return not (self.are_many and find_test_failure(result))
 
 
 def _write_report(

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from tracekit.analysis.analyst import Analyst
+from tracekit.analysis.batch import Batch
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.cli.delivery import Delivery
 from tracekit.cli.text import style, width
-from tracekit.inputs.config import Config
 from tracekit.report.ci.groups import RunGroup, group_runs
 from tracekit.report.ci.log import FEW_RUNS
 from tracekit.report.ci.many_runs import choose_explained, describe_groups
@@ -19,8 +18,7 @@ from tracekit.report.ci.outcome import CheckedRun, Outcome
 
 def show_runs(
     outcome: Outcome,
-    analyst: Analyst,
-    config: Config,
+    batch: Batch,
     delivery: Delivery,
     is_shown_later: Callable[[CheckedRun], bool],
 ) -> list[RunGroup]:
@@ -30,24 +28,24 @@ def show_runs(
     groups = []
     explained: Sequence[int] = range(len(runs))
     if among > FEW_RUNS:  # Many files may have turned out to be one run.
-        groups = _find_groups(runs, analyst)
+        groups = _find_groups(runs, batch)
         delivery.log(describe_groups(groups, outcome, style, delivery.verbose, width()))
         explained = choose_explained(groups, delivery.verbose)
 
     for run in (runs[at] for at in explained):
         if not is_shown_later(run) and NOT_CHECKED not in run.result:
-            result = analyst.complete(config, run.files, run.result)
-            analyst.progress("", 0, 0)
+            result = batch.complete(run.files, run.result)
+            batch.analyst.progress("", 0, 0)
             delivery.show_run(replace(run, result=result), among)
     return groups
 
 
-def _find_groups(runs: Sequence[CheckedRun], analyst: Analyst) -> list[RunGroup]:
+def _find_groups(runs: Sequence[CheckedRun], batch: Batch) -> list[RunGroup]:
     """Returns the groups with their observations, or without them after Ctrl-C."""
     try:
-        analyst.progress("comparing the logs", 0, 0)
-        return group_by_lines(runs, [analyst.find_trace(run.result) for run in runs])
+        batch.analyst.progress("comparing the logs", 0, 0)
+        return group_by_lines(runs, [batch.find_trace(run.result) for run in runs])
     except (KeyboardInterrupt, MemoryError):
         return group_runs(runs)
     finally:
-        analyst.progress("", 0, 0)
+        batch.analyst.progress("", 0, 0)

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tracekit.analysis import analyst
+from tracekit.analysis.batch import Batch
 from tracekit.analysis.parts import undecided_prose
 from tracekit.analysis.parts.merging import Merged
 from tracekit.analysis.result import RunResult
@@ -34,7 +35,7 @@ def check(folder: Path, lines: list[str]) -> RunResult:
     log.write_text("".join(lines), encoding="utf-8")
     with analyst.Analyst() as checker:
         inputs = checker.read(Files({str(log): log}, {str(log)}), Config())
-        [(_, result)] = checker.check_all(inputs.runs, Config(), "", None)
+        [(_, result)] = Batch(checker, Config()).check(inputs.runs)
     assert isinstance(result, RunResult)
     return result
 

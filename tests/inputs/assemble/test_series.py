@@ -357,7 +357,7 @@ def test_unnamed_servers_in_folders_are_different_servers() -> None:
 def test_many_failing_tests_are_not_all_checked_again(monkeypatch: pytest.MonkeyPatch) -> None:
     tried: list[Sequence[str]] = []
     monkeypatch.setattr(
-        "tracekit.analysis.analyst.Analyst._check_joined", lambda *given: tried.append(given[-1])
+        "tracekit.analysis.batch.Batch._check_joined", lambda *given: tried.append(given[-1])
     )
     back_to_back(*[STALE] * 15)
     assert "15 runs: 15 violated" in run("analyze .")[1]

@@ -10,7 +10,7 @@ from collections import Counter
 import pytest
 
 from tests.report.ci.conftest import BAD, GOOD, IDLE, analyze, leader, log, write
-from tracekit.analysis import analyst
+from tracekit.analysis import batch
 
 LOCK = """
 join = false
@@ -101,10 +101,10 @@ def test_checking_briefly_changes_nothing_that_is_shown(monkeypatch):
     def show():
         return re.sub(r"[\d.]+ s, exit", "", analyze("runs").out)
 
-    write_registers(analyst.MIN_BRIEF + 1)
+    write_registers(batch.MIN_BRIEF + 1)
     brief = show()
     assert rows_of(brief) == [("VIOLATED", 7), ("VIOLATED", 7), ("HOLDS", 7)]
-    monkeypatch.setattr(analyst, "MIN_BRIEF", 10**6)
+    monkeypatch.setattr(batch, "MIN_BRIEF", 10**6)
     assert brief == show()
 
 
@@ -113,7 +113,7 @@ def test_another_format_keeps_all_that_a_run_gets_alone(monkeypatch, tmp_path):
     def findings(run):
         return [(check["check"], check["verdict"], check["violations"]) for check in run["checks"]]
 
-    monkeypatch.setattr(analyst, "MIN_BRIEF", 2)
+    monkeypatch.setattr(batch, "MIN_BRIEF", 2)
     write_registers(4)
     analyze("runs --format json=all.json")
     together = json.loads((tmp_path / "all.json").read_text())["runs"]

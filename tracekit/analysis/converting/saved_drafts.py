@@ -9,6 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from tracekit.analysis.analyst import Analyst
+from tracekit.analysis.batch import Batch
 from tracekit.analysis.verdicts.draft_advice import templates_for_other_lines
 from tracekit.base.words import clean
 from tracekit.errors import ErrorKind, TracekitError
@@ -156,7 +157,7 @@ def _keeps_suspects(unsaved: Trace, saved: Trace) -> bool:
 
 def _verdicts(run: Trace) -> dict[str, Verdict]:
     with Analyst() as analyst:
-        [(_, result)] = analyst.check_all({run: ()}, Config(), "", None)
+        [(_, result)] = Batch(analyst, Config()).check({run: ()})
     if isinstance(result, TracekitError):
         raise result
     return {
