@@ -1,12 +1,30 @@
-"""Splits a run into windows: the rows that the last window handed on, then the next events.
+"""Checks a run that is too long for memory, or still growing, one window at a time.
 
-The kept rows are no whole run, so they may seem to break rules, and they have been examined before.
-Whatever they show on their own is therefore subtracted from what the window shows.
+The checks need a whole run, but an event may contradict one from long before. So a *window* is the
+rows that the previous window *kept*, followed by the next events, and the usual checks judge it as
+if it were a run. The family's splitter (`splitter.py`) says which rows to keep.
+
+Kept rows are therefore judged several times. They are also torn from their context, so they may
+seem to break a rule. Both problems have one cure: judge the kept rows alone, and subtract::
+
+                                                  the window     its kept rows   added
+    window 1   new    n1 and n2 both lead term 1  1 violation    none            1 violation
+    window 2   kept   n1 and n2 both lead term 1
+               new    n1 and n3 both lead term 2  2 violations   1 violation     1 violation
+
+What remains is due to the new rows, so each violation is reported once. The splitter vouches that
+the rows which it drops do not matter to later events. Where it cannot, the result is unknown:
+
+- A new event refers to something that was dropped (`_doubt_touch`).
+- A violation involves only kept rows, or would vanish if a *spare* row were counted.
+- More rows must be kept than fit in memory, or a process's events are out of order (`stop`).
+
+Read `Windows.feed` first, then `_judge`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
@@ -45,6 +63,8 @@ from tracekit.trace.trace import Trace
 STATE = "tracekit.state"
 """The column that says what a row is to the next window."""
 NEW, SETTLED, OPEN, SPARE = range(4)
+"""No window has had the row yet; it has been judged; it waits for a later event, as a send waits
+for its receive; or it may explain a later event, as an operation with an unknown outcome does."""
 MAX_LISTED = 2000
 """How many violations are described in order to tell the new ones from those of the kept rows."""
 
@@ -55,7 +75,10 @@ class Windows:
 
     Attributes
     ----------
+    names: the checks.
+    horizon: how many recent events a window may hand on in any case.
     max_kept: if more rows than this must be handed on, the checks become unknown.
+    findings: by check, the sum of what all windows so far have found.
     kept: the rows that the last window handed on.
     forgot: whether any row has been dropped.
     stopped: whether later rows can no longer be judged. The findings say why.
@@ -85,13 +108,16 @@ class Windows:
         if self.stopped:
             return []
         columns = {LOST, *self.splitter.columns(job.outline.sample)}
-        new = where(
-            without_columns(chunk, chunk.columns.keys() - columns), self.splitter.rows(chunk)
-        )
-        if not self._follows(new) or (not len(new) and (self.kept is None or not final)):
+        narrow_chunk = without_columns(chunk, chunk.columns.keys() - columns)
+        new = where(narrow_chunk, self.splitter.rows(chunk))
+        if not self._advance_processes(new):
             return []
-        new = with_columns(new, **{STATE: Column(np.full(len(new), NEW))})
-        rows = new if self.kept is None else stack([self._kept_like(new), new])
+        # The last window is judged even without new rows, because it settles the open ones.
+        settles_kept = final and self.kept is not None
+        if not len(new) and not settles_kept:
+            return []
+
+        rows = self._append_to_kept(new)
         try:
             return add_findings(self.findings, self._judge(rows, job, final), job)
         finally:
@@ -111,24 +137,23 @@ class Windows:
             merged.doubt(REUSED_IDS, "keep more events with --horizon")
 
     def confirm_ids(self, distinct: int) -> None:
-        """Replaces the assumption that no id is used again.
+        """Checks the assumption that no message id is used again, once the whole run is known.
 
         `distinct` is the number of distinct ids that the run sends.
         """
         for merged in self.findings.values():
-            merged.sums = replace(
-                merged.sums, rests_on=tuple(one for one in merged.sums.rests_on if one != NEW_IDS)
-            )
+            rests_on = tuple(one for one in merged.sums.rests_on if one != NEW_IDS)
+            merged.sums = replace(merged.sums, rests_on=rests_on)
         if distinct != self.ids.count:
             self.doubt_ids()
 
-    def _follows(self, new: Trace) -> bool:
-        """Whether each process goes on where it was. If not, the windows stop."""
+    def _advance_processes(self, new: Trace) -> bool:
+        """Updates `last_seq`, and returns True. If a process goes back instead, the windows stop."""
         rows = np.flatnonzero(new.kind != Kind.FAULT)
-        last = np.array([self.last_seq.get(name, -1) for name in new.processes], np.int64)
-        late = new.seq[rows] <= last[new.process[rows]]
-        if late.any():
-            event = new.event(int(rows[late.argmax()]))
+        last_seq = np.array([self.last_seq.get(name, -1) for name in new.processes], np.int64)
+        is_late = new.seq[rows] <= last_seq[new.process[rows]]
+        if is_late.any():
+            event = new.event(int(rows[is_late.argmax()]))
             why = (
                 f"{event} is listed after later events of its process, so the run cannot be split "
                 "into time windows"
@@ -138,18 +163,22 @@ class Windows:
                 "sort the rows by `seq`, and remove repeated ones",
             )
             return False
-        np.maximum.at(last, new.process[rows], new.seq[rows])
-        self.last_seq = dict(zip(new.processes, last.tolist(), strict=True))
+        np.maximum.at(last_seq, new.process[rows], new.seq[rows])
+        self.last_seq = dict(zip(new.processes, last_seq.tolist(), strict=True))
         return True
 
-    def _kept_like(self, new: Trace) -> Trace:
-        assert self.kept is not None
-        return conform(self.kept, new, new.columns.keys()) if len(new) else self.kept
+    def _append_to_kept(self, new: Trace) -> Trace:
+        """Returns the rows of the next window, each with its `STATE`."""
+        new = with_columns(new, **{STATE: Column(np.full(len(new), NEW))})
+        if self.kept is None:
+            return new
+        kept = conform(self.kept, new, new.columns.keys()) if len(new) else self.kept
+        return stack([kept, new])
 
     def _judge(self, rows: Trace, job: Job, final: bool) -> Findings:
+        """Returns what a window adds to the findings, and keeps the rows that the next one needs."""
         self.largest = max(self.largest, len(rows))
-        state = _state(rows)
-        execution = self._execution(rows, job, final)
+        execution = self._as_execution(rows, job, final=final)
         if len(execution.trace) != len(rows):
             self.stop(
                 Statement(
@@ -160,11 +189,12 @@ class Windows:
             )
             return {}
 
-        recent = np.arange(len(rows)) >= len(rows) - self.horizon
+        # Ask the splitter what later events may depend on.
+        state = _state(rows)
         window = Window(
             execution=execution,
             new=state == NEW,
-            recent=recent,
+            recent=np.arange(len(rows)) >= len(rows) - self.horizon,
             forgot=self.forgot,
             final=final,
             spare=state == SPARE,
@@ -176,50 +206,53 @@ class Windows:
             self.doubt_ids()
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
 
-        # A splitter need not doubt anything in a window that is the whole run, so nothing may be
-        # left to earlier ones.
-        deferred = (np.isin(state, (SETTLED, SPARE)) & (self.forgot or not final)) | still_open
+        # What the checks cannot decide at an old row is left to earlier windows, and at an open row
+        # to later ones. But if this window is the whole run, its splitter need not doubt anything,
+        # so the checks must.
+        is_whole_run = final and not self.forgot
+        deferred = still_open if is_whole_run else still_open | _were_judged(state)
         results = self._judge_new(rows, execution, deferred, job, final)
-        if self.splitter.keeps_whole_run:
-            results = {
-                name: _postpone(result, execution.trace, still_open)
-                for name, result in results.items()
-            }
+        results = {
+            name: self._add_doubts(name, result, window, carry, still_open)
+            for name, result in results.items()
+        }
 
-        for forgotten, touching in carry.touches.items():
-            for name in results.keys() - forgotten.exempt:
-                results[name] = _doubt_touch(name, results[name], window, forgotten, touching)
-        if self.ids.may_repeat:
-            results = {
-                name: replace(one, rests_on=(NEW_IDS, *one.rests_on))
-                for name, one in results.items()
-            }
-
-        for glob, why in carry.doubts.items():
-            for name in results:
-                if fnmatchcase(name, glob):
-                    results[name] = replace(results[name], reasons=(*results[name].reasons, why))
         self._retract(carry, execution.trace)
         findings = findings_of(execution.trace, results, self.names, self.splitter, job)
         self._hand_on(rows, carry, still_open)
         return findings
+
+    def _add_doubts(
+        self, name: str, result: CheckResult, window: Window, carry: Carry, still_open: Bool
+    ) -> CheckResult:
+        """Returns a check's result, weakened wherever other windows may know better."""
+        if self.splitter.keeps_whole_run:
+            result = _postpone(result, window.execution.trace, still_open)
+        for forgotten, touching in carry.touches.items():
+            if name not in forgotten.exempt:
+                result = _doubt_touch(name, result, window, forgotten, touching)
+        if self.ids.may_repeat:
+            result = replace(result, rests_on=(NEW_IDS, *result.rests_on))
+        for glob, why in carry.doubts.items():
+            if fnmatchcase(name, glob):
+                result = replace(result, reasons=(*result.reasons, why))
+        return result
 
     def _retract(self, carry: Carry, part: Trace) -> None:
         """Turns earlier windows' violations into suspects if this window may explain them all."""
         why = Statement(
             Why.OTHER_PART, "later events show that the recording starts late or is missing events"
         )
-        for glob, rows in carry.retract.items():
+        for glob, explained in carry.retract.items():
             for name, merged in self.findings.items():
-                explained = (
-                    rows is None or rows[_rows_of(one, part)].any()
-                    for one in merged.sums.violations
-                )
-                if fnmatchcase(name, glob) and all(explained):
+                if not fnmatchcase(name, glob):
+                    continue
+                violations = merged.sums.violations
+                if explained is None or all(_has_any(explained, one, part) for one in violations):
                     merged.excuse(why)
 
-    def _execution(self, rows: Trace, job: Job, final: bool) -> Execution:
-        """Only the last window may be quiescent."""
+    def _as_execution(self, rows: Trace, job: Job, *, final: bool) -> Execution:
+        """Returns some rows as a run for the checks. Only the last window may be quiescent."""
         part = as_part(without_columns(rows, [STATE]), job.outline, self.splitter.closes_gaps)
         if part.run.quiescent and not final:
             part = replace(part, run=replace(part.run, quiescent=False))
@@ -228,103 +261,107 @@ class Windows:
     def _judge_new(
         self, rows: Trace, execution: Execution, deferred: Bool, job: Job, final: bool
     ) -> dict[str, CheckResult]:
-        """Returns what the new rows add to the results."""
-        state = _state(rows)
-        spare = state == SPARE
-        if not spare.any():
-            return self._subtract_kept(rows, execution, deferred, job)
-        fewer = where(rows, ~spare)
-        results = self._subtract_kept(
-            fewer, self._execution(fewer, job, final), deferred[~spare], job
+        """Returns what the new rows add to the results.
+
+        A pass must hold without the spare rows, and a violation with them.
+        """
+        is_spare = _state(rows) == SPARE
+        if not is_spare.any():
+            return self._judge_and_subtract(rows, execution, deferred, job)
+        sure_rows = where(rows, ~is_spare)
+        results = self._judge_and_subtract(
+            sure_rows, self._as_execution(sure_rows, job, final=final), deferred[~is_spare], job
         )
         if not any(result.violations for result in results.values()):
             return results
 
-        lenient = self._subtract_kept(rows, execution, deferred, job)
+        with_spare = self._judge_and_subtract(rows, execution, deferred, job)
         why = (
             "an earlier operation whose outcome is unknown may explain it, "
             "unless it has already taken effect"
         )
         for name, result in results.items():
-            if name in lenient and lenient[name].violations:
-                results[name] = lenient[name]
+            if name in with_spare and with_spare[name].violations:
+                results[name] = with_spare[name]
             elif result.violations:
-                results[name] = _suspect(
-                    result, result.violations, (), Statement(Why.OTHER_PART, f"But {why}.")
-                )
+                reason = Statement(Why.OTHER_PART, f"But {why}.")
+                results[name] = _withdraw(result, reason, suspects=result.violations, certain=())
         return results
 
-    def _subtract_kept(
+    def _judge_and_subtract(
         self, rows: Trace, execution: Execution, deferred: Bool, job: Job
     ) -> dict[str, CheckResult]:
+        """Returns the results of some rows, less what the kept ones among them show alone."""
         execution.deferred = deferred
         state = _state(rows)
         if (state == NEW).all():
             return judge(execution, job, self.names)
-        kept = where(rows, state != NEW)
-        before = self._judge_kept(kept, job)
-        most = max((result.violations_total for result in before.values()), default=0)
-        if most:  # The new violations must not be crowded out.
-            job = replace(
-                job, options=replace(job.options, listed=min(MAX_LISTED, most + job.options.listed))
-            )
-            execution.options = job.options
-            before = self._judge_kept(kept, job) if _some_unlisted(before) else before
 
-        settled = np.isin(state, (SETTLED, SPARE))
+        kept = where(rows, state != NEW)
+        of_kept = self._judge_kept(kept, job)
+        old_violations = max((result.violations_total for result in of_kept.values()), default=0)
+        if old_violations:  # List more, or these would crowd out the new ones.
+            listed = min(MAX_LISTED, old_violations + job.options.listed)
+            job = replace(job, options=replace(job.options, listed=listed))
+            execution.options = job.options
+            if any(map(_count_unlisted, of_kept.values())):
+                of_kept = self._judge_kept(kept, job)
+
+        were_judged = _were_judged(state)
+        part = execution.trace
         return {
-            name: self._subtract(
-                name, result, before.get(name, CheckResult()), execution.trace, settled
-            )
+            name: self._subtract(name, result, of_kept.get(name, CheckResult()), part, were_judged)
             for name, result in judge(execution, job, self.names).items()
         }
 
     def _judge_kept(self, kept: Trace, job: Job) -> dict[str, CheckResult]:
-        execution = self._execution(kept, job, False)
+        """Returns what the kept rows show alone."""
+        execution = self._as_execution(kept, job, final=False)
         if self.splitter.count:
             return dict.fromkeys(self.names, CheckResult(examined=self.splitter.count(execution)))
         execution.deferred = np.ones(len(execution.trace), np.bool_)
         return judge(execution, job, self.names)
 
     def _subtract(
-        self, name: str, result: CheckResult, before: CheckResult, part: Trace, settled: Bool
+        self, name: str, result: CheckResult, of_kept: CheckResult, part: Trace, were_judged: Bool
     ) -> CheckResult:
-        """Takes what the kept rows show on their own (`before`) out of a window's result."""
+        """Returns a check's result for a window, less its result for the kept rows alone."""
         examined = {
-            unit: max(0, number - before.examined.get(unit, 0))
+            unit: max(0, number - of_kept.examined.get(unit, 0))
             for unit, number in result.examined.items()
         }
-        applicable = result.applicable and not any(before.examined.values())
+        applicable = result.applicable and not any(of_kept.examined.values())
         result = replace(result, examined=examined, applicable=applicable)
         if not result.violations:
             return result
 
-        known = self.findings[name].sums.violations if name in self.findings else ()
-        if not self.splitter.keeps_whole_run:
-            known = (*before.violations, *known)
-        known_identities = set(map(identity, known))
-        fresh = [one for one in result.violations if identity(one) not in known_identities]
-
-        # If only old rows show a violation now, and did not before, forgotten rows may be what is
-        # missing.
-        suspects = []
-        if not self.splitter.keeps_whole_run:
-            suspects = [one for one in fresh if _has_only(settled, one, part)]
+        reported = self.findings[name].sums.violations if name in self.findings else ()
+        if self.splitter.keeps_whole_run:  # Then a violation among the kept rows is real.
+            fresh = _without(result.violations, reported)
+            suspects = []
+        else:
+            fresh = _without(result.violations, (*of_kept.violations, *reported))
+            # Old rows showed no violation in their own window, so dropped rows may explain this.
+            suspects = [one for one in fresh if _has_only(were_judged, one, part)]
         certain = tuple(one for one in fresh if one not in suspects)
 
+        # Violations that are counted but not listed cannot be compared, only subtracted.
         unlisted = result.violations_total - len(result.violations)
         total = len(certain)
         if certain and unlisted:
-            total = max(total, result.violations_total - before.violations_total - len(suspects))
+            total = max(total, result.violations_total - of_kept.violations_total - len(suspects))
         result = replace(result, violations=certain, violations_total=total)
 
         if suspects or (unlisted and not certain):
             why = "But events in earlier parts of the run may explain it."
             reason = Statement(Why.OTHER_PART, why)
-            result = _suspect(result, suspects or before.violations, certain, reason)
+            result = _withdraw(
+                result, reason, suspects=suspects or of_kept.violations, certain=certain
+            )
         return result
 
     def _hand_on(self, rows: Trace, carry: Carry, still_open: Bool) -> None:
+        """Keeps the rows that the next window needs, or stops if they are too many."""
         spare = np.zeros(len(rows), np.bool_) if carry.spare is None else carry.spare
         keep = carry.keep | still_open | spare
         kept = int(np.count_nonzero(keep))
@@ -335,26 +372,46 @@ class Windows:
             )
             self.stop(Statement(Why.MEMORY, why), "raise --max-memory")
             return
-        state = np.select([spare | (_state(rows) == SPARE), still_open], [SPARE, OPEN], SETTLED)
-        handed = where(with_columns(rows, **{STATE: Column(state)}), keep)
-        self.kept = compacted(
-            blanked(handed, {name: mask[keep] for name, mask in carry.blank.items()})
-        )
+
+        is_spare = spare | (_state(rows) == SPARE)
+        state = np.select([is_spare, still_open], [SPARE, OPEN], SETTLED)
+        kept_rows = where(with_columns(rows, **{STATE: Column(state)}), keep)
+        misleading = {column: mask[keep] for column, mask in carry.blank.items()}
+        self.kept = compacted(blanked(kept_rows, misleading))
         self.forgot = self.forgot or kept < len(rows)
 
 
 def _state(rows: Trace) -> Int64:
+    """Returns `NEW`, `SETTLED`, `OPEN` or `SPARE` for each row."""
     column = rows.get(STATE)
     assert column is not None
     return column.array
 
 
-def _some_unlisted(results: Mapping[str, CheckResult]) -> bool:
-    return any(result.violations_total > len(result.violations) for result in results.values())
+def _were_judged(state: Int64) -> Bool:
+    """Which rows an earlier window has judged for good."""
+    return np.isin(state, (SETTLED, SPARE))
+
+
+def _count_unlisted(result: CheckResult) -> int:
+    """Returns how many violations a check has counted, but not described."""
+    return max(0, result.violations_total - len(result.violations))
+
+
+def _without(violations: Sequence[Violation], known: Sequence[Violation]) -> list[Violation]:
+    """Returns the violations that are not among the known ones."""
+    known_identities = set(map(identity, known))
+    return [one for one in violations if identity(one) not in known_identities]
 
 
 def _rows_of(violation: Violation, part: Trace) -> list[int]:
+    """Returns the rows of those events of a violation that are in the part."""
     return [row for event in violation.events if (row := part.find(event.event)) is not None]
+
+
+def _has_any(chosen: Bool, violation: Violation, part: Trace) -> bool:
+    """Whether some event of a violation is among the chosen rows."""
+    return bool(chosen[_rows_of(violation, part)].any())
 
 
 def _has_only(chosen: Bool, violation: Violation, part: Trace) -> bool:
@@ -363,63 +420,66 @@ def _has_only(chosen: Bool, violation: Violation, part: Trace) -> bool:
     return bool(rows and chosen[rows].all())
 
 
-def _suspect(
+def _ends_in(chosen: Bool, violation: Violation, part: Trace) -> bool:
+    """Whether the last event that a violation has in the part is among the chosen rows."""
+    rows = _rows_of(violation, part)
+    return bool(rows and chosen[rows[-1]])
+
+
+def _withdraw(
     result: CheckResult,
+    why: Statement,
+    *,
     suspects: Sequence[Violation],
     certain: tuple[Violation, ...],
-    why: Statement,
 ) -> CheckResult:
-    """The result in which only the certain violations stand."""
+    """Returns a result that cannot pass, and in which only the certain violations stand."""
     reason = why.after_finding(suspects[0].summary) if suspects else why
-    unlisted = max(0, result.violations_total - len(result.violations))
-    total = len(certain) + unlisted if certain else 0
-    suspected = result.suspected or tuple(suspects[:1])
     return replace(
         result,
         violations=certain,
-        violations_total=total,
+        violations_total=len(certain) + _count_unlisted(result) if certain else 0,
         reasons=(*result.reasons, reason),
-        suspected=suspected,
+        suspected=result.suspected or tuple(suspects[:1]),
     )
 
 
 def _postpone(result: CheckResult, part: Trace, still_open: Bool) -> CheckResult:
     """Leaves out the violations at open rows, which events of the next window may explain."""
-    certain = tuple(v for v in result.violations if not still_open[_rows_of(v, part)[-1:]].any())
-    # What was assumed in order to explain them is judged again too.
+    certain = tuple(one for one in result.violations if not _ends_in(still_open, one, part))
     if result.violations and not certain:
+        # What was assumed in order to explain them is judged again too.
         return replace(result, violations=(), violations_total=0, rests_on=())
-    return replace(
-        result,
-        violations=certain,
-        violations_total=result.violations_total - len(result.violations) + len(certain),
-    )
+    postponed = len(result.violations) - len(certain)
+    return replace(result, violations=certain, violations_total=result.violations_total - postponed)
 
 
 def _doubt_touch(
     name: str, result: CheckResult, window: Window, forgotten: Forgotten, touching: Bool
 ) -> CheckResult:
-    """Prevents a pass if new rows touch something forgotten.
+    """Prevents a pass if new rows refer to something forgotten.
 
-    It also withdraws the violations that the forgotten part may explain.
+    It also withdraws the violations that the forgotten thing may explain.
+
+    touching: the rows that refer to it.
     """
     if not touching.any():
         return result
     part = window.execution.trace
-    new = touching & window.new
     certain = result.violations
     if forgotten.explains(name):
-        certain = tuple(
-            violation for violation in certain if not touching[_rows_of(violation, part)[-1:]].any()
-        )
+        certain = tuple(one for one in certain if not _ends_in(touching, one, part))
 
+    new_touching = touching & window.new
     is_doubted = any(facts_of(reason).get("touches") for reason in result.reasons)
-    if len(certain) == len(result.violations) and (is_doubted or not new.any()):
+    needs_doubt = new_touching.any() and not is_doubted
+    if len(certain) == len(result.violations) and not needs_doubt:
         return result
-    event = part.event(int(new.argmax() if new.any() else touching.argmax()))
+
+    event = part.event(int(new_touching.argmax() if new_touching.any() else touching.argmax()))
     sentence = (
         f"{event} depends on something that is not in the same part of the run: {forgotten.what}"
     )
     why = Statement(Why.OTHER_PART, sentence, touches=True)
     steps = dict.fromkeys((*result.tried, "keep more events with --horizon"))
-    return replace(_suspect(result, (), certain, why), tried=tuple(steps))
+    return replace(_withdraw(result, why, suspects=(), certain=certain), tried=tuple(steps))
