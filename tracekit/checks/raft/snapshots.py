@@ -1,4 +1,21 @@
-"""Snapshots, and what is recorded about the entries at which they end."""
+"""Collects the facts that decide whether a Raft snapshot is safe. `rules/compaction.py` judges them.
+
+A snapshot replaces a log up to some index, and cannot be undone. So all of those entries must be
+committed. But a recording does not say when an entry is committed, only when a server learns of it::
+
+    n1   commits up to 5
+    n1   takes a snapshot up to 5              YES    n1 knew that 5 was committed
+    n2   installs it, in a message from n1     YES    n2 did not know, but n1 is in its past
+    n3   commits up to 3
+    n3   takes a snapshot up to 5              NO     5 is committed, but n3 could not know that
+
+Asking what servers knew is right, because a correct server compacts only what it knows to be
+committed, and a snapshot reaches others only after it was taken. Where the commit may be missing
+from the recording, the answer is MAYBE instead of NO. That is `committed_before`.
+
+A snapshot must also agree with the logs about the term of its last entry (`last_entries`), and must
+not take a server back to an earlier state (`progress_beyond`).
+"""
 
 from __future__ import annotations
 
@@ -17,9 +34,14 @@ from tracekit.trace.schema import Kind
 
 @immutable
 class Snapshots(Facts):
-    """Snapshots that a process takes (`taken`) or installs.
+    """Snapshots that a process takes or installs.
 
-    Each has its last entry and a digest of its state.
+    Attributes
+    ----------
+    group: the Raft group, since a run may have several.
+    index, term: those of the last entry that the snapshot replaces. An unknown term is -1.
+    state: a code for the digest of its state, or -1.
+    taken: whether the process takes it, rather than installs it.
     """
 
     group: Int64
@@ -33,7 +55,7 @@ class Snapshots(Facts):
 class LastEntry(Facts):
     """Claims about the term of the entry at an index.
 
-    `stated` is true for events and false for rebuilt logs.
+    `stated` is true if an event says so, and false if the claim comes from a rebuilt log.
     """
 
     group: Int64
@@ -44,9 +66,13 @@ class LastEntry(Facts):
 
 @immutable
 class StaleInstalls(Facts):
-    """How far a process had come when it installed an older snapshot.
+    """For each snapshot, how far its process had come when it installed an older one.
 
-    `at` is -1 if the snapshot is not older.
+    Attributes
+    ----------
+    at: an earlier event at which the process was beyond the snapshot; -1 if there is none.
+    reached: the highest index that it had reached.
+    applied: whether that index counts applied entries, rather than committed ones.
     """
 
     reached: Int64
@@ -54,7 +80,7 @@ class StaleInstalls(Facts):
 
 
 def recorded_snapshots(raft: ServerStates) -> Snapshots:
-    """All snapshots that are taken or installed."""
+    """Returns all snapshots that are taken or installed."""
     index = raft.numbers("raft.snapshot_index")
     term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
     at = np.flatnonzero(index >= 1)
@@ -64,22 +90,37 @@ def recorded_snapshots(raft: ServerStates) -> Snapshots:
 
 
 def last_entries(logs: Logs, snapshots: Snapshots) -> LastEntry:
-    """What snapshots, applied entries and committed logs say about the snapshots' last entries."""
-    raft = logs.raft
-    wanted = snapshots.first("group", "index")
-    applied = raft.applied[raft.applied.among(wanted, "group", "index") & (raft.applied.term >= 0)]
-    claims = LastEntry(
-        snapshots.at, snapshots.group, snapshots.index, snapshots.term, snapshots.at >= 0
+    """Returns what snapshots, applied entries and logs say about the snapshots' last entries."""
+    ends = snapshots.first("group", "index")
+    applied = logs.raft.applied
+    applied = applied[applied.among(ends, "group", "index") & (applied.term >= 0)]
+
+    by_snapshots = LastEntry(
+        snapshots.at,
+        snapshots.group,
+        snapshots.index,
+        snapshots.term,
+        stated=np.ones(len(snapshots), np.bool_),
     )
-    claims += LastEntry(applied.at, applied.group, applied.index, applied.term, applied.at >= 0)
+    by_applying = LastEntry(
+        applied.at, applied.group, applied.index, applied.term, np.ones(len(applied), np.bool_)
+    )
+    return by_snapshots + by_applying + _look_up_in_logs(logs, ends)
+
+
+def _look_up_in_logs(logs: Logs, ends: Snapshots) -> LastEntry:
+    """Returns the term that each committed log has at the last index of each snapshot."""
     heads = logs.heads()
-    head, snapshot = heads.join(wanted, "group")
-    heads = heads[head]
-    index = wanted.index[snapshot].astype(np.int64)
+    head_row, end_row = heads.join(ends, "group")
+    heads = heads[head_row]
+    index = ends.index[end_row].astype(np.int64)
+
     entries = np.empty(len(index), np.int64)
     logs.loops.entries_at(logs.nodes, heads.entry, heads.floor, index, entries)
-    in_logs = LastEntry(heads.at, heads.group, index, logs.term_of(entries), index < 0)
-    return claims + in_logs[(index >= heads.floor) & (index <= logs.nodes[heads.entry, DEPTH])]
+    terms = logs.term_of(entries)
+    claims = LastEntry(heads.at, heads.group, index, terms, stated=np.zeros(len(index), np.bool_))
+    is_in_log = (index >= heads.floor) & (index <= logs.nodes[heads.entry, DEPTH])
+    return claims[is_in_log]
 
 
 def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
@@ -90,41 +131,67 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     being judged.
     """
     raft = logs.raft
-    known = np.maximum(raft.running_max(raft.commit), raft.known_commit)
-    own = np.where(snapshots.taken, known[snapshots.at], raft.before(known)[snapshots.at])
-    answers = unless(~raft.records_commits[snapshots.at], answer(own >= snapshots.index, own >= 0))
-    installed = ~snapshots.taken & (answers != YES)
-    past = PastByValue(raft, raft.numbers("time_ns")) if has_only_clocks(logs) else logs.past
-    until = past.until(snapshots.at[installed])
-    starts = raft.execution.program_order.starts[:-1]
-    last = until - 1 - (np.arange(len(starts)) == raft.process[snapshots.at[installed]][:, None])
-    same_group = raft.section_of_name[: len(starts)] == snapshots.group[installed][:, None]
-    highest_seen = np.where(same_group & (last >= starts), known[np.maximum(last, 0)], -1)
-    others = answer((highest_seen >= snapshots.index[installed][:, None]).any(axis=1))
-    runs = raft.members[raft.members < len(raft.trace.processes)]
-    has_partial_log = raft.count_by_section(runs[~raft.assumed_whole.intact[runs]]) > 0
-    has_whole_past = logs.past.is_whole(snapshots.at[installed])
-    doubt = has_partial_log[snapshots.group[installed]] | ~has_whole_past
-    if not logs.past.by_messages:  # Then the past may include what followed the last line of a log.
-        ended = ~raft.assumed_whole.reaches(runs, snapshots.at[installed][:, None])
-        doubt |= (ended & same_group[:, runs]).any(axis=1)
+    at = snapshots.at
+    highest_commit = np.maximum(raft.running_max(raft.commit), raft.known_commit)
 
-    # The snapshot may have come by an unrecorded route, or from a process that does not record its
-    # commits.
-    sent = raft.execution.messages.send_of[raft.rows[snapshots.at[installed]]]
-    sender = np.where(sent >= 0, raft.positions[sent], 0)
-    unseen = (
-        ~raft.kind(Kind.RECEIVE)[snapshots.at[installed]]
-        | (sent < 0)
-        | ~raft.records_commits[sender]
+    own_commit = np.where(snapshots.taken, highest_commit[at], raft.before(highest_commit)[at])
+    knew_itself = answer(own_commit >= snapshots.index, known=own_commit >= 0)
+    answers = unless(~raft.records_commits[at], knew_itself)
+
+    relies_on_others = ~snapshots.taken & (answers != YES)
+    answers[relies_on_others] = _committed_in_past(
+        logs, snapshots[relies_on_others], highest_commit
     )
-    answers[installed] = unless(doubt | unseen, others)
     answers[_precede_run(raft, snapshots)] = YES
-    return raft.unless_deferred(snapshots.at, answers)
+    return raft.unless_deferred(at, answers)
+
+
+def _committed_in_past(logs: Logs, installs: Snapshots, highest_commit: Int64) -> Answers:
+    """Whether some server in the past of each install knew that its entries were committed.
+
+    highest_commit: by position, the highest index that the process knows to be committed.
+    """
+    raft = logs.raft
+    past = PastByValue(raft, raft.numbers("time_ns")) if has_only_clocks(logs) else logs.past
+    log_starts = raft.execution.program_order.starts[:-1]
+
+    # The tables have shape (installs, processes). `latest` is each process's last event before it.
+    is_installer = np.arange(len(log_starts)) == raft.process[installs.at][:, None]
+    latest = past.until(installs.at) - 1 - is_installer
+    same_group = raft.section_of_name[: len(log_starts)] == installs.group[:, None]
+    is_in_past = same_group & (latest >= log_starts)
+    commit = np.where(is_in_past, highest_commit[np.maximum(latest, 0)], -1)
+    someone_knew = (commit >= installs.index[:, None]).any(axis=1)
+
+    may_be_unrecorded = _has_gaps_in_past(logs, installs, same_group)
+    may_be_unrecorded |= _has_unseen_source(raft, installs)
+    return unless(may_be_unrecorded, answer(someone_knew))
+
+
+def _has_gaps_in_past(logs: Logs, installs: Snapshots, same_group: Bool) -> Bool:
+    """Which installs may have events in their past that the recording lacks."""
+    raft = logs.raft
+    servers = raft.members[raft.members < len(raft.trace.processes)]  # The others have no log.
+    partly_recorded = servers[~raft.assumed_whole.intact[servers]]
+    has_partial_log = raft.count_by_section(partly_recorded) > 0
+    has_gaps: Bool = has_partial_log[installs.group] | ~logs.past.is_whole(installs.at)
+    if not logs.past.by_messages:  # Then the past may include what followed the last line of a log.
+        has_ended = ~raft.assumed_whole.reaches(servers, installs.at[:, None])
+        has_gaps |= (has_ended & same_group[:, servers]).any(axis=1)
+    return has_gaps
+
+
+def _has_unseen_source(raft: ServerStates, installs: Snapshots) -> Bool:
+    """Which snapshots came by an unrecorded route, or from a process that records no commits."""
+    send_row = raft.execution.messages.send_of[raft.rows[installs.at]]
+    is_routed = raft.kind(Kind.RECEIVE)[installs.at] & (send_row >= 0)
+    send_at = np.where(send_row >= 0, raft.positions[send_row], 0)
+    is_unseen: Bool = ~is_routed | ~raft.records_commits[send_at]
+    return is_unseen
 
 
 def has_only_clocks(logs: Logs) -> bool:
-    """Whether only timestamps order the servers' states. They can then pass a snapshot."""
+    """Whether only timestamps order the servers' states. They are then trusted for installs."""
     return bool(logs.past.why_no_order) and are_logs_observed(logs.raft)
 
 
@@ -133,10 +200,10 @@ def _precede_run(raft: ServerStates, snapshots: Snapshots) -> Bool:
 
     A server has such a snapshot at its first start, and it ends before any leader's new entry.
     """
-    start = raft.numbers("raft.log_from")
-    appends = np.flatnonzero(raft.leads & (start >= 1))
-    first_append = raft.sections.lowest(appends, start[appends])[snapshots.group]
-    is_older = (first_append < 0) | (snapshots.index < start[first_append])
+    log_from = raft.numbers("raft.log_from")
+    appends = np.flatnonzero(raft.leads & (log_from >= 1))
+    first_append = raft.sections.lowest(appends, log_from[appends])[snapshots.group]
+    is_older = (first_append < 0) | (snapshots.index < log_from[first_append])
     is_first_start = (raft.named("raft.init") & raft.first)[snapshots.at]
     precede_run: Bool = is_first_start & is_older
     return precede_run
@@ -149,23 +216,26 @@ def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> StaleInstalls:
     never recorded.
     """
     applied = raft.numbers("raft.apply_index")
-    commit = raft.before(raft.commit)[snapshots.at]
-    applies = raft.sections.any(applied >= 0) or bool(raft.appliers)
-    progress = StaleInstalls(
-        np.full(len(snapshots), -1),
-        np.zeros(len(snapshots), np.int64),
-        np.full(len(snapshots), applies),
+    records_applies = raft.sections.any(applied >= 0) or bool(raft.appliers)
+    progress = applied if records_applies else raft.commit
+    stale = StaleInstalls(
+        at=np.full(len(snapshots), -1),
+        reached=np.zeros(len(snapshots), np.int64),
+        applied=np.full(len(snapshots), records_applies),
     )
-    installed_while_running = ~snapshots.taken & ~raft.restart[snapshots.at]
-    for case in np.flatnonzero(installed_while_running & (commit > snapshots.index)).tolist():
-        at = snapshots.at[case]
-        begin = raft.begin[at]
-        restarts = begin + np.flatnonzero(raft.restart[begin:at])
-        last_start = restarts[-1] if len(restarts) else begin
 
-        reached = (applied if applies else raft.commit)[last_start:at]
-        beyond = np.flatnonzero(reached > snapshots.index[case])
+    # A process applies only what it has committed, which leaves few snapshots to look at.
+    is_behind_commit = raft.before(raft.commit)[snapshots.at] > snapshots.index
+    installed_while_running = ~snapshots.taken & ~raft.restart[snapshots.at]
+    for case in np.flatnonzero(installed_while_running & is_behind_commit).tolist():
+        at = snapshots.at[case]
+        log_start = raft.begin[at]
+        restarts = log_start + np.flatnonzero(raft.restart[log_start:at])
+        last_start = restarts[-1] if len(restarts) else log_start
+
+        since_start = progress[last_start:at]
+        beyond = last_start + np.flatnonzero(since_start > snapshots.index[case])
         if len(beyond):
-            progress.at[case] = last_start + beyond[-1 if applies else 0]
-            progress.reached[case] = reached.max()
-    return progress
+            stale.at[case] = beyond[-1] if records_applies else beyond[0]
+            stale.reached[case] = since_start.max()
+    return stale
