@@ -1,4 +1,23 @@
-"""What each transaction wrote, which write each read saw, and the version order as far as known."""
+"""Works out which write each read saw, and in what order the writes of a key took effect.
+
+Isolation levels are defined by these two relations, but a history records only values. So they have
+to be inferred, and the values do not always decide them::
+
+    T1   write x=1, append 7 to z
+    T2   write x=2, append 8 to z
+    T3   write x=2
+    T4   read x=1                   It saw T1, since nobody else wrote 1.
+    T5   read x=2                   It saw T2 or T3, so its writer is `NONE`.
+    T6   read z=[7, 8]              It saw T2, and shows that T1 wrote z before T2 did.
+
+Each write makes a *version* of its key. A list reveals its *version order*. That of a register such
+as x stays open, unless the store numbers its versions or the user says how keys behave.
+
+`Versions` holds only what is true however the open questions are answered, given what it `assumes`.
+So a cycle among these facts is a real violation, and all levels can share them. The checks of the
+levels deal with the rest. Some reads are wrong under any answer, such as one of a value that nobody
+wrote. Those are the `anomalies`.
+"""
 
 from __future__ import annotations
 
@@ -46,6 +65,8 @@ class Versions:
 
     Attributes
     ----------
+    txns: the transactions, and their steps as they were recorded.
+    committed: shape (n + 1,): which transactions count as committed. The last is the initial one.
     writes: the last change of each key by each transaction that did not fail, sorted by key and
         transaction.
     reads: the reads of registers and lists. Those of counters are in `counters`.
@@ -68,11 +89,11 @@ class Versions:
         self.txns = txns
         self.skew = history.skew
         self.levels = settings.get("levels", "")
-        steps = self._simple_steps()
+        steps = self._simplify_steps()
         self.assumes = [choice.text] if choice and choice.initial else []
 
         # Each type of object reveals its dependencies in its own way.
-        on_list, on_counter = _by_type(txns, steps)
+        on_list, on_counter = _find_types(txns, steps)
         has_only_registers = not on_list.any() and not on_counter.any()
         register_steps = steps if has_only_registers else steps[~on_list & ~on_counter]
         self.lists = Lists(txns, steps[on_list])
@@ -80,10 +101,11 @@ class Versions:
         of_registers = registers.infer(txns, register_steps, self.initial.values, self.one_of)
         of_lists = self.lists.infer()
 
+        # Others may see only a transaction's last change to each key, and only if it did not fail.
         changes = steps[(steps.f != F.READ) & ~txns.failed.take(steps.txn)]
         self.writes = changes[final(changes)].by("key", "txn")
         reads = of_registers.reads + of_lists.reads
-        self.committed = self._committed(reads)
+        self.committed = self._find_committed(reads)
         self.reads = reads[self.committed[reads.txn]]
         self.ambiguous = bool((self.reads.writer == NONE).any() or len(self.counters.reads))
         if self.ambiguous:
@@ -117,21 +139,24 @@ class Versions:
                 merged[name] = (earlier + self._keep_certain(name, anomalies)).first("at")
         return merged
 
-    def _simple_steps(self) -> MicroOps:
-        """The reads, writes, appends and increments, sorted by key and `at`.
+    def _simplify_steps(self) -> MicroOps:
+        """Returns all steps as reads, writes, appends and increments, sorted by key and `at`.
 
-        It also infers the initial state, on which the expansion of scans depends.
+        A scan becomes reads of single keys. That depends on the initial state, so this also sets
+        `initial`, `one_of` and `not_returned`.
         """
         txns = self.txns
-        steps = rewrite(self.txns)
+        steps = rewrite(txns)
         returned = returned_rows(txns, steps)
-        known = without_unknown(txns, steps + returned if len(returned) else steps)
-        others = np.logical_or(*_by_type(txns, known))
-        if others.any():
-            known = known[~others]
-        self.initial = initial_state(
-            txns, known, elements=unique(steps.key[txns.steps.key[steps.at] != steps.key])
-        )
+
+        register_steps = without_unknown(txns, steps + returned if len(returned) else steps)
+        on_list, on_counter = _find_types(txns, register_steps)
+        if on_list.any() or on_counter.any():
+            register_steps = register_steps[~on_list & ~on_counter]
+        # Rewriting gives each element of a set its own key.
+        is_element = txns.steps.key[steps.at] != steps.key
+        self.initial = initial_state(txns, register_steps, elements=unique(steps.key[is_element]))
+
         scans = Scans(txns, steps, returned, self.initial.values)
         self.one_of = scans.one_of
         self.not_returned = scans.not_returned
@@ -140,15 +165,18 @@ class Versions:
     def _keep_certain(self, name: str, anomalies: Anomalies) -> Anomalies:
         """Keeps the anomalies of committed transactions that nothing unknown could explain."""
         txns = self.txns
-        reader = self.txns.steps.txn[anomalies.at]
-        anomalies = anomalies[self.committed[reader]]
-        reader = reader[self.committed[reader]]
+        reader = txns.steps.txn[anomalies.at]
+        is_committed = self.committed[reader]
+        anomalies = anomalies[is_committed]
+        reader = reader[is_committed]
         if name == "garbage-read" and txns.any_initial:
             why = "that read elements which a list may have held initially; record them as appends"
             txns.skip(reader, why, Why.EVENTS_MISSING)
             return anomalies[:0]
         if name not in UNWRITTEN or txns.unreadable_from == NEVER:
             return anomalies
+
+        # A step that could not be read may have written the value, unless it came after the reader.
         excused = (txns.committed_by[reader] >= txns.unreadable_from) | (self.skew is None)
         txns.skip(
             reader[excused], "that read what only unknown steps can have written", Why.FIELD_MISSING
@@ -157,43 +185,40 @@ class Versions:
 
     @cached_property
     def distinct(self) -> bool:
-        """Whether every write has a new value.
+        """Whether every write has a new value, so that each read names its writer.
 
         If so, more such writes could explain only `UNWRITTEN` reads.
         """
-        writes = self.writes
-        steps = self.txns.steps
+        if self.ambiguous or self.initial.in_doubt:
+            return False
+        if isin(self.txns.steps.f, (F.SCAN, F.REMOVE, F.INCREMENT)).any():
+            return False
         # In an open transaction, nil means that the value is unknown.
-        writes = writes[self.txns.answered[writes.txn] | (writes.value != NIL)]
-        again = len(writes.first("key", "value")) < len(writes)
-        again |= bool((writes.value == self.initial.values[writes.key]).any())
-        return not (
-            again
-            or self.ambiguous
-            or self.initial.in_doubt
-            or isin(steps.f, (F.SCAN, F.REMOVE, F.INCREMENT)).any()
-        )
+        writes = self.writes[self.txns.answered[self.writes.txn] | (self.writes.value != NIL)]
+        repeats_a_write = len(writes.first("key", "value")) < len(writes)
+        repeats_initial = (writes.value == self.initial.values[writes.key]).any()
+        return not (repeats_a_write or repeats_initial)
 
-    def _committed(self, reads: Reads) -> Bool:
-        """Shape (n + 1,): the transactions that count as committed.
-
-        They say that they committed, or a committed transaction read from them.
-        """
+    def _find_committed(self, reads: Reads) -> Bool:
+        """Returns `committed`: those that say so, and those that a committed one read from."""
         committed = concat(self.txns.ok, True)
         committed[self.lists.order.txn] = True
+
+        # Follow the reads back from committed readers to writers that are still in doubt.
         reads = reads[~committed[reads.writer]]
-        writers = defaultdict(list)
+        writers_of = defaultdict(list)
         for reader, writer in zip(reads.txn.tolist(), reads.writer.tolist(), strict=True):
-            writers[reader].append(writer)
-        readers = unique(reads.txn[committed[reads.txn]]).tolist()
-        while readers:
-            for writer in writers.pop(readers.pop(), ()):
+            writers_of[reader].append(writer)
+        to_visit = unique(reads.txn[committed[reads.txn]]).tolist()
+        while to_visit:
+            reader = to_visit.pop()
+            for writer in writers_of.pop(reader, ()):
                 committed[writer] = True
-                readers.append(writer)
+                to_visit.append(writer)
         return committed
 
     def _order_by_numbers(self) -> Edges:
-        """The version order given by the store's version numbers."""
+        """Returns the version order given by the store's version numbers."""
         if self.txns.version is None:
             return edges(Kind.WW, [], [])
         version = self.txns.version[self.writes.at]
@@ -205,7 +230,7 @@ class Versions:
         return between(Kind.WW, writes[earlier], writes[later])
 
     def _order_by_assumption(self, keys: str | None) -> tuple[Edges, dict[str, Anomalies]]:
-        """The version order that follows from the user's assumption about single keys.
+        """Returns the version order that follows from the user's assumption about single keys.
 
         It also returns the reads that break it.
         """
@@ -229,7 +254,7 @@ class Versions:
         self.assumes.append(Statement(Assumed.ORDER, f"order of versions: {source}"))
 
     def write_of(self, txn: Int64, key: Int64) -> Int64:
-        """The row in `writes` for each transaction and key; `NONE` if there is no such write."""
+        """Returns the row in `writes` for each transaction and key, or else `NONE`."""
         wanted = paired(key, txn, len(self.txns) + 1)
         row = np.searchsorted(self._write_codes[:-1], wanted)
         return np.where(self._write_codes[row] == wanted, row, NONE)
@@ -243,65 +268,80 @@ class Versions:
         return concat(paired(self.writes.key, self.writes.txn, len(self.txns) + 1), NEVER)
 
     def sources(self, read: Reads) -> MicroOps:
-        """The other transactions' writes that would explain one read."""
+        """Returns the other transactions' writes that would explain one read."""
         at = int(read.at[0])
         key = int(read.key[0])
         values = np.asarray(self.one_of.get((at, key), read.value))
-        wanted = unique(paired(np.full(len(values), key), values, len(self.txns.values) + 1))
+        keys = np.full(len(values), key)
+        wanted = unique(paired(keys, values, len(self.txns.values) + 1))
 
-        codes, order = self._by_value
+        codes, row_of_code = self._by_value
         begin = np.searchsorted(codes, wanted)
         end = np.searchsorted(codes, wanted, "right")
         _, matches = expand_ranges(begin, end)
-        rows = order[matches]
-        return self.writes[np.sort(rows[self.writes.txn[rows] != read.txn])]
+        rows = row_of_code[matches]
+        is_by_other = self.writes.txn[rows] != read.txn
+        return self.writes[np.sort(rows[is_by_other])]
 
     @cached_property
     def _by_value(self) -> tuple[Int64, Int64]:
-        """The `pairs` of the writes in ascending order, and their rows."""
+        """The key and value of each write as one number, in ascending order, and their rows."""
         codes = self.txns.pairs(self.writes)
         order = order_by(codes)
         return codes[order], order
 
 
 def lost_updates(versions: Versions, reads: Reads) -> Anomalies:
-    """The reads of transactions that overwrite a version that another also read and overwrote."""
-    reads = reads[(reads.writer != NONE) & (versions.write_of(reads.txn, reads.key) != NONE)]
-    reads = reads.first("key", "writer", "txn")
-    return Anomalies(reads.at[1:], reads.at[:-1])[np.diff(reads.codes("key", "writer")) == 0]
+    """Returns the pairs of reads whose transactions both saw one version, and both overwrote it."""
+    overwrites = versions.write_of(reads.txn, reads.key) != NONE
+    reads = reads[(reads.writer != NONE) & overwrites].first("key", "writer", "txn")
+    saw_same_version = np.diff(reads.codes("key", "writer")) == 0
+    return _pair_with_previous(reads)[saw_same_version]
 
 
 def non_repeatable_reads(versions: Versions, reads: Reads) -> dict[str, Anomalies]:
-    """The reads that saw a different version than their transaction's previous read of the key."""
+    """Returns the reads that saw another version than their transaction's last read of the key."""
     reads = reads[reads.writer != NONE]
-    differs = (np.diff(reads.key) == 0) & (np.diff(reads.txn) == 0) & (np.diff(reads.writer) != 0)
-    anomalies = Anomalies(reads.at[1:], reads.at[:-1])[differs].first("at")
-    scans = (versions.txns.steps.f[[anomalies.at, anomalies.other]] == F.SCAN).any(axis=0)
-    return {"non-repeatable-read": anomalies[~scans], "phantom-read": anomalies[scans]}
+    is_repeated = (np.diff(reads.key) == 0) & (np.diff(reads.txn) == 0)
+    saw_other_version = np.diff(reads.writer) != 0
+    anomalies = _pair_with_previous(reads)[is_repeated & saw_other_version].first("at")
+
+    f = versions.txns.steps.f
+    has_scan = (f[anomalies.at] == F.SCAN) | (f[anomalies.other] == F.SCAN)
+    return {"non-repeatable-read": anomalies[~has_scan], "phantom-read": anomalies[has_scan]}
 
 
-def _by_type(txns: Transactions, steps: MicroOps) -> tuple[Bool, Bool]:
-    """Which steps are on lists, and which on counters.
+def _pair_with_previous(reads: Reads) -> Anomalies:
+    """Returns each read but the first, with the one before it."""
+    return Anomalies(reads.at[1:], reads.at[:-1])
 
-    The type of an unchanged key is guessed from its values.
+
+def _find_types(txns: Transactions, steps: MicroOps) -> tuple[Bool, Bool]:
+    """Returns which steps are on lists, and which on counters. The rest are on registers.
+
+    A key is a list if it is appended to, and a counter if it is incremented. The type of a key that
+    never changes is guessed from the values that are read.
     """
 
-    def keys_of(some: Int64) -> Bool:
-        chosen = np.zeros(len(txns.keys) + 1, np.bool_)
-        chosen[some] = True
-        return chosen
+    def as_mask(keys: Int64) -> Bool:
+        mask = np.zeros(len(txns.keys) + 1, np.bool_)
+        mask[keys] = True
+        return mask
 
-    listed, counted = (keys_of(steps.key[steps.f == f]) for f in (F.APPEND, F.INCREMENT))
-    if txns.values.are_integers and not listed.any() and not counted.any():
+    is_list = as_mask(steps.key[steps.f == F.APPEND])
+    is_counter = as_mask(steps.key[steps.f == F.INCREMENT])
+    if txns.values.are_integers and not is_list.any() and not is_counter.any():
         return np.zeros(len(steps), np.bool_), np.zeros(len(steps), np.bool_)
-    unchanged = ~keys_of(np.compress(steps.f != F.READ, steps.key))
-    reads = steps[unchanged[steps.key]]
-    collections = (
-        listed.any() or (txns.steps.f == F.ADD).any() or txns.execution.model_name == "list-append"
+
+    is_unchanged = ~as_mask(np.compress(steps.f != F.READ, steps.key))
+    reads = steps[is_unchanged[steps.key]]
+    has_collections = (
+        is_list.any() or (txns.steps.f == F.ADD).any() or txns.execution.model_name == "list-append"
     )
-    listed |= keys_of(
-        reads.key[txns.values.matching(r"^\[" if collections else r"^\[\]$", reads.value)]
-    )
-    if counted.any():
-        counted |= unchanged & ~keys_of(reads.key[txns.values.matching(r"^[^0]|..", reads.value)])
-    return listed[steps.key], (counted & ~listed)[steps.key]
+    # Without collections, only an empty list is taken for one. Others may be a register's value.
+    list_pattern = r"^\[" if has_collections else r"^\[\]$"
+    is_list |= as_mask(reads.key[txns.values.matching(list_pattern, reads.value)])
+    if is_counter.any():
+        is_nonzero = txns.values.matching(r"^[^0]|..", reads.value)
+        is_counter |= is_unchanged & ~as_mask(reads.key[is_nonzero])
+    return is_list[steps.key], (is_counter & ~is_list)[steps.key]
