@@ -1,4 +1,20 @@
-"""The steps of each replica, which all rules of state machines read."""
+"""Lists the steps of each replica of a state machine, which all rules of this family read.
+
+The rules compare replicas: all apply the same command at an index, and each applies its commands in
+order. But a trace has processes, and one process may hold a replica of several *machines*, such as
+shards. So its events are dealt out to its replicas::
+
+    events of n1                  its replica of A          its replica of B
+    applies x to A at index 1     index 1
+    applies y to B at index 1                               index 1
+    restarts                      restart, index unknown    restart, index unknown
+    applies x to A at index 1     index 1
+    applies z to A at index 2     index 2, after index 1
+
+A restart names no machine, but it stops them all, so it is a step of each. Without it, n1 would
+seem to apply index 1 of A twice. With it, a rule can compare each step with the one before it, and
+need not know about processes at all. An unknown index is -1.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +25,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, unique
+from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -29,12 +45,10 @@ FIELDS = (
     "smr.state",
     "smr.batch_size",
 )
-
-
-# How many indices a picture shows on each side of the one in question, and the most commands that
-# it shows.
 NEARBY_INDICES = 2
+"""How many indices a picture shows on each side of the one in question."""
 MAX_PICTURED = 500
+"""The most commands that a picture shows."""
 
 
 @immutable
@@ -73,66 +87,77 @@ class _MachineEvents(Facts):
     machine: Int64
 
 
+@immutable
+class _Slots(Facts):
+    """The machine and the index of each step."""
+
+    machine: Int64
+    index: Int64
+
+
 class Machines(Timeline):
     """The replicated machines of a run."""
 
     @cached_property
     def steps(self) -> ReplicaSteps:
-        """See `ReplicaSteps`."""
-        index = self.numbers("smr.index")
-        executed = self.flags("smr.executed", absent=True)
-        command, request, state = (
-            self.values(f"smr.{name}") for name in ("command", "request", "state")
-        )
-        events = self._events
+        """The steps of all replicas."""
+        events = self._find_events()
         at = events.at
-
-        # When a process stops, all its machines stop.
-        own = self.values("smr.machine")[at] == events.machine
-        index = np.where(own, index[at], -1)
-        slots = replace(events, process=index).codes("machine", "process")
+        # If a stop states an index, that is true only of the machine that it names.
+        names_machine = self.values("smr.machine")[at] == events.machine
+        index = np.where(names_machine, self.numbers("smr.index")[at], -1)
         return ReplicaSteps(
             at=at,
             process=events.process,
             machine=events.machine,
             replica=events.codes("process", "machine"),
             index=index,
-            slot=slots,
-            command=command[at],
-            request=request[at],
-            state=state[at],
-            executed=executed[at],
-            restart=(self._restart | self._crash)[at],
+            slot=_Slots(at, events.machine, index).codes("machine", "index"),
+            command=self.values("smr.command")[at],
+            request=self.values("smr.request")[at],
+            state=self.values("smr.state")[at],
+            executed=self.flags("smr.executed", absent=True)[at],
+            restart=(self._is_restart | self._is_crash)[at],
         )
 
     @cached_property
-    def _restart(self) -> Bool:
+    def _is_restart(self) -> Bool:
         return self.kind(Kind.RESTART) | self.named("smr.restart")
 
     @cached_property
-    def _crash(self) -> Bool:
+    def _is_crash(self) -> Bool:
         return self.kind(Kind.CRASH) | self.named("smr.crash")
 
     @property
-    def _events(self) -> _MachineEvents:
-        """The events about machines, and their processes' stops, repeated for each machine."""
-        stops = self._restart | self._crash
-        relevant = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
-        relevant &= self.numbers("smr.batch_size") != 0
-        relevant |= stops & isin(self.process, self.process[relevant])
-        at = np.flatnonzero(relevant & ~self.kind(Kind.FAULT) & self.honest[self.process])
-        again = concat(
-            self._restart[at[1:]] & (self.process[at[1:]] == self.process[at[:-1]]), False
-        )
+    def _has_index_or_command(self) -> Bool:
+        return (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
+
+    def _find_events(self) -> _MachineEvents:
+        """Returns the events about machines, and the *stops* (crashes and restarts) of their hosts.
+
+        They are sorted by replica, and then by program order.
+        """
+        is_stop = self._is_restart | self._is_crash
+        is_step = self._has_index_or_command & (self.numbers("smr.batch_size") != 0)
+        is_step |= is_stop & isin(self.process, self.process[is_step])
+        at = np.flatnonzero(is_step & ~self.kind(Kind.FAULT) & self.honest[self.process])
+
         # A crash whose restart is recorded adds nothing.
-        at = at[~(self._crash[at] & again[: len(at)])]
+        process = self.process[at]
+        restarts_next = np.zeros(len(at), np.bool_)
+        restarts_next[:-1] = self._is_restart[at[1:]] & (process[1:] == process[:-1])
+        at = at[~(self._is_crash[at] & restarts_next)]
         events = _MachineEvents(at, self.process[at], self.values("smr.machine")[at])
-        unnamed = (events.machine < 0) & stops[at]
-        kept = events[events.machine >= 0].first("process", "machine")
-        which, kept_row = events[unnamed].join(kept, "process")
-        if len(which):
-            each = replace(events[unnamed][which], machine=kept.machine[kept_row])
-            events = events[~unnamed | ~events.among(kept, "process")] + each
+
+        # A stop that names no machine is repeated for each machine of its process.
+        stops_all = is_stop[at] & (events.machine < 0)
+        stops = events[stops_all]
+        replicas = events[events.machine >= 0].first("process", "machine")
+        stop_row, replica_row = stops.join(replicas, "process")
+        if len(stop_row):
+            repeated = replace(stops[stop_row], machine=replicas.machine[replica_row])
+            is_replaced = stops_all & events.among(replicas, "process")
+            events = events[~is_replaced] + repeated
         return events.by("process", "machine", "at")
 
     @cached_property
@@ -144,11 +169,12 @@ class Machines(Timeline):
     def index_before(self) -> Int64:
         """The index of the state before each step.
 
-        It is -1 at the first step, and after a restart that does not state it.
+        It is -1 at a replica's first step, at a restart, and after one that states no index.
         """
         steps = self.steps
-        same = concat(False, steps.replica[1:] == steps.replica[:-1])[: len(steps)]
-        return np.where(same & ~steps.restart, np.roll(steps.index, 1), -1)
+        has_previous = np.zeros(len(steps), np.bool_)
+        has_previous[1:] = steps.replica[1:] == steps.replica[:-1]
+        return np.where(has_previous & ~steps.restart, np.roll(steps.index, 1), -1)
 
     @property
     def rests_on(self) -> tuple[Statement, ...]:
@@ -166,7 +192,7 @@ class Machines(Timeline):
 
     @property
     def backward_range(self) -> Statement | None:
-        """A reason if it is unknown what some event applied. Such an event is not a step."""
+        """A reason if some batch ends before it begins. Such an event is not a step."""
         rows = self.rows[self.numbers("smr.batch_size") == 0]
         if not len(rows):
             return None
@@ -175,7 +201,7 @@ class Machines(Timeline):
         return Statement(Why.CONTRADICTORY, why, excusable=False)
 
     def without_index(self, what: str) -> tuple[Statement, ...]:
-        """A reason if commands, or states, are recorded without their index."""
+        """Returns a reason if some ``command`` or ``state`` is recorded without its index."""
         is_stated = (self.values(f"smr.{what}") >= 0) & ~self.kind(Kind.FAULT)
         number = int((is_stated & (self.numbers("smr.index") < 0)).sum())
         if not number:
@@ -192,10 +218,10 @@ class Machines(Timeline):
     def _unreadable(self) -> tuple[Statement, ...]:
         present = [name for name in FIELDS if self.present(name).any()]
         reasons = missing_fields(self.execution, *present)
-        relevant = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
-        relevant &= ~self.kind(Kind.CRASH, Kind.RESTART, Kind.FAULT)
-        unnamed = np.flatnonzero(relevant & (self.values("smr.machine") < 0))
-        if self.trace.get("smr.machine") is None or not 0 < len(unnamed) < relevant.sum():
+        is_step = self._has_index_or_command & ~self.kind(Kind.CRASH, Kind.RESTART, Kind.FAULT)
+        unnamed = np.flatnonzero(is_step & (self.values("smr.machine") < 0))
+        is_mixed = 0 < len(unnamed) < is_step.sum()
+        if self.trace.get("smr.machine") is None or not is_mixed:
             return reasons
         first = self.event(unnamed[np.argmin(self.rows[unnamed])])
         why = Statement(
@@ -207,22 +233,22 @@ class Machines(Timeline):
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
-        """What each replica applied, at the indices around the one in question."""
+        """Returns a table of what each replica applied, around the index of a violation."""
         steps = self.steps
-        table = PictureTable(self, positions)
-        last = steps[steps.at == positions[-1]]
-        own = self.applied & isin(steps.machine, last.machine)
-        indices = unique(steps.index[own])
-        middle = int(np.searchsorted(indices, last.index.max(initial=-1)))
+        culprit = steps[steps.at == positions[-1]]
+        is_of_machine = self.applied & isin(steps.machine, culprit.machine)
+        indices = unique(steps.index[is_of_machine])
+        middle = int(np.searchsorted(indices, culprit.index.max(initial=-1)))
         indices = indices[max(0, middle - NEARBY_INDICES) : middle + NEARBY_INDICES + 1]
-        states = {"states", "state"} & facts.keys()
-        for step in np.flatnonzero(own & isin(steps.index, indices))[:MAX_PICTURED]:
+
+        table = PictureTable(self, positions)
+        shows_states = "states" in facts or "state" in facts
+        for step in np.flatnonzero(is_of_machine & isin(steps.index, indices))[:MAX_PICTURED]:
             at = steps.at[step]
-            what = self.value(
-                "smr.state" if states and self.present("smr.state")[at] else "smr.command", at
-            )
-            table.add(at, self.name(at), f"index {steps.index[step]}", what, value=what)
-        title = f"{'States' if states else 'Commands applied'}, by index"
+            has_state = shows_states and self.present("smr.state")[at]
+            text = self.value("smr.state" if has_state else "smr.command", at)
+            table.add(at, self.name(at), f"index {steps.index[step]}", text, value=text)
+        title = f"{'States' if shows_states else 'Commands applied'}, by index"
         return table.picture(title, [f"index {index}" for index in indices])
 
     def where(self, steps: ReplicaSteps) -> str:
