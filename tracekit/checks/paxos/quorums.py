@@ -20,9 +20,9 @@ CASES_PER_BLOCK = 50_000
 
 def majority_promised(paxos: Paxos, requests: PaxosSteps) -> Answers:
     """Whether the sender of each accept request knew that a majority had promised."""
-    begun = paxos.own(paxos.begun)
+    begun = paxos.own(paxos.ballot_starts)
     covers_ballot = requests.among(begun, "process", "instance", "ballot")
-    covers_ballot |= paxos.starts[requests.process]
+    covers_ballot |= paxos.records_start[requests.process]
     covers_ballot |= requests.among(begun[begun.instance == ALL], "process", "ballot")
 
     is_incomplete = (paxos.actor < 0) | (paxos.instance == MISSING) | (paxos.ballot < 0)
@@ -32,7 +32,11 @@ def majority_promised(paxos: Paxos, requests: PaxosSteps) -> Answers:
     records_responses = records_fully[requests.process] & covers_ballot
 
     records = partial(
-        paxos.records_requested_steps, paxos.promises, "paxos.prepare", "paxos.promise", paxos.begun
+        paxos.records_requested_steps,
+        paxos.promises,
+        "paxos.prepare",
+        "paxos.promise",
+        paxos.ballot_starts,
     )
     on = ("instance", "ballot")
     return _by_quorum(paxos, requests, paxos.promises, on, records, records_responses)
@@ -88,7 +92,7 @@ def _by_quorum(
     own_steps = paxos.own(steps).first("process", *on)
     for start in range(0, len(cases), CASES_PER_BLOCK):
         case, step = pair_up(cases[start : start + CASES_PER_BLOCK], own_steps, *on)
-        known = paxos.known.precedes(own_steps.at[step], cases.at[start + case])
+        known = paxos.past.precedes(own_steps.at[step], cases.at[start + case])
         heard_from[start + case[known], own_steps.process[step[known]]] = True
 
     # For the others, it matters what the recording may lack.
@@ -117,7 +121,7 @@ def _votes(
 
     # A proposer's step for its own ballot need not be recorded. But a process that records every
     # response would know of another proposer's.
-    proposers = paxos.begun + paxos.requests[paxos.requests.process >= 0]
+    proposers = paxos.ballot_starts + paxos.requests[paxos.requests.process >= 0]
     case, row = pair_up(cases, proposers, "instance", "ballot")
     proposer = proposers.process[row]
     may_be_unrecorded = ~records_responses[case] | (proposer == cases.process[case])
@@ -150,14 +154,14 @@ def _recorded_votes(
     step_at = steps.at[step]
 
     votes = np.where(paxos.records_until(cases.at, records), NO, MAYBE)
-    may_be_earlier = ~paxos.happened(cases.at[case], step_at)
+    may_be_earlier = ~paxos.is_no_later(cases.at[case], step_at)
     votes[case[may_be_earlier], acceptor[may_be_earlier]] = MAYBE
-    is_earlier = paxos.happened(step_at, cases.at[case])
+    is_earlier = paxos.is_no_later(step_at, cases.at[case])
     votes[case[is_earlier], acceptor[is_earlier]] = YES
 
     # A process that records every response can count only those that it heard from.
     heard_from = np.zeros(votes.shape, np.bool_)
-    known = paxos.known.precedes(step_at, cases.at[case])
+    known = paxos.past.precedes(step_at, cases.at[case])
     heard_from[case[known], acceptor[known]] = True
     votes[records_responses[:, None] & ~heard_from] = NO
     if paxos.by_column:  # A message about another instance may have followed the step.

@@ -103,7 +103,7 @@ def _proposers(paxos: Paxos) -> Bool:
     """Shape (names,): the processes that start a ballot, send a request or are sent a response."""
     responds = paxos.named("paxos.promise", "paxos.accepted") & paxos.kind(Kind.SEND)
     addressees = paxos.peer[responds & (paxos.peer >= 0)]
-    return paxos.any_of(paxos.begun.process, paxos.requests.process, addressees)
+    return paxos.any_of(paxos.ballot_starts.process, paxos.requests.process, addressees)
 
 
 @paxos_rule(
@@ -333,7 +333,7 @@ def unique_ballot(paxos: Paxos) -> Finding:
     values = replace(paxos.proposals, process=np.full(len(paxos.proposals), NOT_KNOWN))
     ballots = (proposers + values).per("instance", "ballot")
 
-    begun = paxos.own(paxos.begun)
+    begun = paxos.own(paxos.ballot_starts)
     starts = begun[paxos.named("paxos.start_ballot")[begun.at]].per("instance", "ballot")
     repeated_starts = starts.where(np.diff(starts.bounds) > 1).facts
     first_uses = ballots.facts[ballots.bounds[:-1]]
@@ -349,7 +349,7 @@ def unique_ballot(paxos: Paxos) -> Finding:
 
 def _ballot_proposers(paxos: Paxos) -> PaxosSteps:
     """The processes that use each ballot in each instance."""
-    begun = paxos.begun
+    begun = paxos.ballot_starts
     if paxos.logging.is_free_form:
         # Simple programs let proposers race for a number. That is safe if it is promised only once.
         promises = paxos.own(paxos.promises)

@@ -65,7 +65,7 @@ def _count_voters(paxos: Paxos, cases: PaxosSteps, case: Int64, votes: PaxosStep
     case: the row in `cases` that each vote is for.
     """
     at = cases.at[case]
-    is_late = paxos.happened(at, votes.at)
+    is_late = paxos.is_no_later(at, votes.at)
     if paxos.present("time_ns").all():
         time = paxos.numbers("time_ns")
         is_late = time[votes.at] > time[at] + paxos.execution.options.skew_ns
@@ -79,7 +79,7 @@ def _count_voters(paxos: Paxos, cases: PaxosSteps, case: Int64, votes: PaxosStep
 def _needed(paxos: Paxos) -> int:
     """How many votes of a quorum have a line. A proposer may count its own without printing it."""
     acceptors = paxos.acceptors
-    proposed = paxos.begun + paxos.requests
+    proposed = paxos.ballot_starts + paxos.requests
     # A program that prints a proposer's own vote in one phase is expected to do so in both.
     all_votes = paxos.promises + paxos.accepted_messages + paxos.accepted_states
     is_for_own_ballot = all_votes.among(proposed, "process", "ballot")

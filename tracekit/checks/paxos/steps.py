@@ -1,4 +1,22 @@
-"""The steps of Paxos proposers, acceptors and learners, and which processes record which steps."""
+"""Turns the events of a Paxos run into steps: who proposed, promised, accepted or learned what.
+
+The rules are about what acceptors did, but recordings show that in different ways. An acceptor may
+log its state or the messages that it sends, or only the proposer may have a log at all::
+
+    events of p1                                            steps
+    receives promise(5, last accepted x in 3) from a1       a1 promises ballot 5
+                                                            a1 accepts x in ballot 3
+    sends accept(5, x) to a2                                p1 requests x in ballot 5
+    receives accepted(5) from a2                            a2 accepts x in ballot 5
+
+A *ballot* is a proposal number, and an *instance* is one decision, such as one slot of a log. Each
+of the steps above really happened, because a message proves what its sender did, and a ballot with
+only one known value says what was accepted in it. The same step may be listed several times.
+
+The reverse is not true: a step that is not listed may still have happened. A rule that needs the
+absence of a step must first ask which processes would have recorded it (`records_until`, at the end
+of this file).
+"""
 
 from __future__ import annotations
 
@@ -99,26 +117,30 @@ class Acceptors:
 
 
 class Paxos(Timeline):
-    """The steps that the events of a run show."""
+    """The steps that the events of a run show.
+
+    Attributes
+    ----------
+    proposed, ballot: by position, the codes of the value and of the ballot that the event names.
+    """
 
     names_from = ("peer", "paxos.acceptors")
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
-        self._codes: dict[str, int] = {}
-        self.proposed = self._values("value")
+        self._value_codes: dict[str, int] = {}
+        self.proposed = self._read_values("value")
         self.ballots = Ballots(self.trace)
         self.ballot = self.ballots.read("paxos.ballot", self.rows)
 
-    def _values(self, name: str) -> Int64:
-        """A column of values, in codes that all such columns share."""
-        return self.values(
-            f"paxos.{name}", lambda text: self._codes.setdefault(text, len(self._codes))
-        )
+    def _read_values(self, name: str) -> Int64:
+        """Returns a column of values, in codes that all such columns share."""
+        codes = self._value_codes
+        return self.values(f"paxos.{name}", lambda text: codes.setdefault(text, len(codes)))
 
     def value_name(self, code: int | np.integer[Any]) -> str:
-        """The value that a code stands for."""
-        return list(self._codes)[int(code)]
+        """Returns the value that a code stands for."""
+        return list(self._value_codes)[int(code)]
 
     @property
     def promised(self) -> Int64:
@@ -130,49 +152,16 @@ class Paxos(Timeline):
         """By position, the ballot that the acceptor accepted last."""
         return self.ballots.read("paxos.accepted_ballot", self.rows)
 
-    def picture(
-        self, positions: Sequence[int], facts: Mapping[str, Any]
-    ) -> Mapping[str, Any] | None:
-        """Ballot by ballot, what was proposed, and what each acceptor promised and accepted."""
-        table = PictureTable(self, positions)
-        instance = int(self.instance[positions[-1]])
-        sorts = (
-            (self.proposals, "proposes", "proposal"),
-            (self.promises, "promises", ""),
-            (self.acceptances, "accepts", ""),
-            (self.learned, "learns", ""),
-        )
-        ballots: list[int] = []
-        for steps, verb, row in sorts:
-            here = steps[isin(steps.instance, (instance, ALL)) & (steps.ballot >= 0)]
-            here = here.first("process", "ballot", "value").by("ballot", "process")[:MAX_PICTURED]
-            ballots += here.ballot.tolist()
-            for at, process, ballot, value in zip(
-                here.at, here.process, here.ballot, here.value, strict=True
-            ):
-                what = "" if value < 0 or verb == "promises" else f" {self.value_name(value)}"
-                text = what.strip() if row else verb + what
-                column = f"ballot {self.ballots.show(ballot)}"
-                table.add(at, row or self.names[process], column, text, value=what or None)
-
-        note = (
-            "A value is chosen once a majority accepts it in one ballot. "
-            "Later ballots must propose that value."
-        )
-        columns = [f"ballot {self.ballots.show(b)}" for b in sorted(ballots)]
-        return table.picture(
-            "What was proposed, promised and accepted in each ballot", columns, note
-        )
-
     # What events are about
 
     @cached_property
     def actor(self) -> Int64:
         """Whose step each event shows, which at a receipt is the sender; -1 if unknown."""
-        nobody = self.named("paxos.prepare", "paxos.accept") & ~self.kind(Kind.SEND, Kind.RECEIVE)
-        return np.where(
-            nobody, NOT_KNOWN, np.where(self.kind(Kind.RECEIVE), self.peer, self.process)
-        )
+        actor = np.where(self.kind(Kind.RECEIVE), self.peer, self.process)
+        # A request that is not logged as a message may be the proposer's line or the acceptor's.
+        is_request = self.named("paxos.prepare", "paxos.accept")
+        is_message = self.kind(Kind.SEND, Kind.RECEIVE)
+        return np.where(is_request & ~is_message, NOT_KNOWN, actor)
 
     @cached_property
     def instance(self) -> Int64:
@@ -185,14 +174,15 @@ class Paxos(Timeline):
         if self.gaps.field_skipped("paxos.instance"):
             return np.where(codes >= 0, codes, MISSING)
         if (codes < 0).all() and not self.by_column:
-            return np.zeros_like(codes)
+            return np.zeros_like(codes)  # The run makes only one decision.
+
         promised = self.promised
         ballot = np.where(promised >= 0, promised, self.ballot)
-        for_all = (codes < 0) & (ballot >= 0) & ~self.named(*OF_ONE_INSTANCE)
+        may_be_for_all = (codes < 0) & (ballot >= 0) & ~self.named(*OF_ONE_INSTANCE)
         names_instances = self.in_run(lambda run: run.shows(run.values("paxos.instance") >= 0))
-        names_some = names_instances[self.process]
-        for_all &= names_some | isin(ballot, ballot[for_all & names_some])
-        return np.where(codes >= 0, codes, np.where(for_all, ALL, MISSING))
+        omits_on_purpose = may_be_for_all & names_instances[self.process]
+        is_for_all = may_be_for_all & isin(ballot, ballot[omits_on_purpose])
+        return np.where(codes >= 0, codes, np.where(is_for_all, ALL, MISSING))
 
     @cached_property
     def _usable(self) -> Bool:
@@ -209,44 +199,46 @@ class Paxos(Timeline):
     @cached_property
     def _unreadable(self) -> tuple[Statement, ...]:
         columns = (f"paxos.{name}" for name in FIELDS)
-        return self.ballots.unreadable + missing_fields(
-            self.execution, *(column for column in columns if self.present(column).any())
-        )
+        present = [column for column in columns if self.present(column).any()]
+        return self.ballots.unreadable + missing_fields(self.execution, *present)
 
     # Steps
 
-    def _steps(self, events: Bool, who: Int64, ballot: Int64, value: Int64) -> PaxosSteps:
+    def _make_steps(self, events: Bool, process: Int64, ballot: Int64, value: Int64) -> PaxosSteps:
+        """Returns a step for each of these events that is usable. All arguments are by position."""
         at = np.flatnonzero(events & self._usable & (self.instance > MISSING))
-        return PaxosSteps(at, who[at], self.instance[at], ballot[at], value[at])
+        return PaxosSteps(at, process[at], self.instance[at], ballot[at], value[at])
 
-    def _announced(self, name: str, state: Int64) -> PaxosSteps:
-        """The steps shown by events with this name, at both ends of a message.
+    def _find_announced(self, name: str, state: Int64) -> PaxosSteps:
+        """Returns the steps shown by events with this name, at both ends of a message.
 
-        Steps that the local state shows are left out.
+        state: by position, the ballot in the acceptor's own state. Where that shows the step, it is
+            left out here.
         """
         events = self.named(name) & (self.ballot >= 0) & (self.actor >= 0)
-        return self._steps(
-            events & (self.kind(Kind.RECEIVE) | (state < 0)), self.actor, self.ballot, self.proposed
-        )
+        events &= self.kind(Kind.RECEIVE) | (state < 0)
+        return self._make_steps(events, self.actor, self.ballot, self.proposed)
 
     @cached_property
     def promises(self) -> PaxosSteps:
         """Promises, as shown by acceptor state or by messages."""
         promised = self.promised
-        state = self._steps(promised >= 0, self.process, promised, self.proposed)
-        return state + self._announced("paxos.promise", promised)
+        state = self._make_steps(promised >= 0, self.process, promised, self.proposed)
+        return state + self._find_announced("paxos.promise", promised)
 
     @cached_property
     def accepted_states(self) -> PaxosSteps:
         """Acceptances, as shown by acceptor state."""
         ballot = self.accepted_ballot
-        steps = self._steps(ballot >= 0, self.process, ballot, self._values("accepted_value"))
+        steps = self._make_steps(
+            ballot >= 0, self.process, ballot, self._read_values("accepted_value")
+        )
         return steps[steps.instance >= 0]
 
     @cached_property
     def accepted_messages(self) -> PaxosSteps:
         """Acceptances that an acceptor announces, to others or to itself."""
-        steps = self._announced("paxos.accepted", self.accepted_ballot)
+        steps = self._find_announced("paxos.accepted", self.accepted_ballot)
         return steps[steps.instance >= 0]
 
     @cached_property
@@ -255,32 +247,43 @@ class Paxos(Timeline):
 
         One without a value gets the value of its ballot, if that is known.
         """
-        last = self.ballots.read("paxos.last_ballot", self.rows)
-        reports = self.named("paxos.promise") & (last >= 0) & (self.actor >= 0)
-        reported = self._steps(reports, self.actor, last, self._values("last_value"))
-        if self.logging.is_free_form:
-            reported = reported[~self._may_be_initial(reported)]
-        steps = self.accepted_states + self.accepted_messages + reported[reported.instance >= 0]
+        reported = self._find_reported()
+        steps = self.accepted_states + self.accepted_messages + reported
         lacking = np.flatnonzero(steps.value < 0)
         if not len(lacking):
             return steps
-        ballots = (self.requests + steps[steps.value >= 0]).per("instance", "ballot")
-        known = ballots.where(~ballots.differ("value")).facts.first("instance", "ballot")
-        which, known_row = steps[lacking].join(known, "instance", "ballot")
+
+        by_ballot = (self.requests + steps[steps.value >= 0]).per("instance", "ballot")
+        has_one_value = ~by_ballot.differ("value")
+        proposals = by_ballot.where(has_one_value).facts.first("instance", "ballot")
+        lacking_row, proposal_row = steps[lacking].join(proposals, "instance", "ballot")
         value = steps.value.copy()
-        value[lacking[which]] = known.value[known_row]
+        value[lacking[lacking_row]] = proposals.value[proposal_row]
         return replace(steps, value=value)
+
+    def _find_reported(self) -> PaxosSteps:
+        """Returns the earlier acceptances that acceptors report in their promises."""
+        last_ballot = self.ballots.read("paxos.last_ballot", self.rows)
+        events = self.named("paxos.promise") & (last_ballot >= 0) & (self.actor >= 0)
+        reports = self._make_steps(events, self.actor, last_ballot, self._read_values("last_value"))
+        if self.logging.is_free_form:
+            reports = reports[~self._may_be_initial(reports)]
+        return reports[reports.instance >= 0]
 
     def _may_be_initial(self, reports: PaxosSteps) -> Bool:
         """Which reports may only print the variables of an acceptor that has accepted nothing."""
-        nils = [code for text, code in self._codes.items() if text.strip("<>").lower() in NIL_WORDS]
+        nils = [
+            code
+            for text, code in self._value_codes.items()
+            if text.strip("<>").lower() in NIL_WORDS
+        ]
         is_initial: Bool = self.ballots.round_of(reports.ballot) == 0
         return is_initial | isin(reports.value, [NOT_KNOWN, *nils])
 
     @cached_property
     def requests(self) -> PaxosSteps:
         """Accept requests, sends before receives. The proposer may be unknown."""
-        steps = self._steps(self.named("paxos.accept"), self.actor, self.ballot, self.proposed)
+        steps = self._make_steps(self.named("paxos.accept"), self.actor, self.ballot, self.proposed)
         steps = steps[(steps.instance >= 0) & (steps.ballot >= 0) & (steps.value >= 0)]
         return steps[order_by(self.kind(Kind.RECEIVE)[steps.at])]
 
@@ -302,28 +305,26 @@ class Paxos(Timeline):
 
         Most rules can skip the instances that do not.
         """
-        instances = self.values_used.per("instance")
+        by_instance = self.values_used.per("instance")
+        first_rows = by_instance.bounds[:-1]
+        instances = by_instance.facts.instance[first_rows]
         disputed = np.zeros(int(self.instance.max(initial=0)) + 1, np.bool_)
-        disputed[instances.facts.instance[instances.bounds[:-1][instances.differ("value")]]] = True
+        disputed[instances[by_instance.differ("value")]] = True
         return disputed
 
     @cached_property
-    def begun(self) -> PaxosSteps:
-        """Started ballots and prepare requests."""
-        events = (
-            self.named("paxos.start_ballot", "paxos.prepare")
-            & (self.ballot >= 0)
-            & (self.actor >= 0)
-        )
-        return self._steps(events, self.actor, self.ballot, self.proposed)
+    def ballot_starts(self) -> PaxosSteps:
+        """The starts of ballots, as shown by a proposer's own event or by a prepare request."""
+        is_start = self.named("paxos.start_ballot", "paxos.prepare")
+        events = is_start & (self.ballot >= 0) & (self.actor >= 0)
+        return self._make_steps(events, self.actor, self.ballot, self.proposed)
 
     @cached_property
     def learned(self) -> PaxosSteps:
         """Values that are learned, or announced as chosen."""
-        events = (
-            self.named("paxos.learn", "paxos.chosen") & (self.proposed >= 0) & (self.actor >= 0)
-        )
-        steps = self._steps(events, self.actor, self.ballot, self.proposed)
+        is_learning = self.named("paxos.learn", "paxos.chosen")
+        events = is_learning & (self.proposed >= 0) & (self.actor >= 0)
+        steps = self._make_steps(events, self.actor, self.ballot, self.proposed)
         return steps[steps.instance >= 0]
 
     @cached_property
@@ -334,11 +335,11 @@ class Paxos(Timeline):
         return PaxosSteps(at, self.process[at], instance, self.ballot[at], self.proposed[at])
 
     def own(self, steps: PaxosSteps) -> PaxosSteps:
-        """The steps that are recorded by the process that took them."""
+        """Returns the steps that are recorded by the process that took them."""
         return steps[self.process[steps.at] == steps.process]
 
     def incomplete(self, *names: str) -> tuple[Statement, ...]:
-        """One reason for each essential field that some event with one of these names lacks."""
+        """Returns a reason for each essential field that an event with one of these names lacks."""
         events = self.named(*names) & self._usable
         needs_instance = ~self.named("paxos.submit")
         needs_ballot = ~self.named("paxos.learn", "paxos.submit", "paxos.chosen")
@@ -372,6 +373,43 @@ class Paxos(Timeline):
 
     # Descriptions
 
+    def picture(
+        self, positions: Sequence[int], facts: Mapping[str, Any]
+    ) -> Mapping[str, Any] | None:
+        """Returns a table of what was proposed, promised, accepted and learned in each ballot."""
+        table = PictureTable(self, positions)
+        instance = int(self.instance[positions[-1]])
+        steps_by_verb = {
+            "proposes": self.proposals,
+            "promises": self.promises,
+            "accepts": self.acceptances,
+            "learns": self.learned,
+        }
+        ballots: list[int] = []
+        for verb, steps in steps_by_verb.items():
+            shown = steps[isin(steps.instance, (instance, ALL)) & (steps.ballot >= 0)]
+            shown = shown.first("process", "ballot", "value").by("ballot", "process")[:MAX_PICTURED]
+            ballots += shown.ballot.tolist()
+            for at, process, ballot, value in zip(
+                shown.at, shown.process, shown.ballot, shown.value, strict=True
+            ):
+                has_value = value >= 0 and verb != "promises"
+                suffix = f" {self.value_name(value)}" if has_value else ""
+                column = f"ballot {self.ballots.show(ballot)}"
+                if verb == "proposes":
+                    table.add(at, "proposal", column, suffix.strip(), value=suffix or None)
+                else:
+                    table.add(at, self.names[process], column, verb + suffix, value=suffix or None)
+
+        note = (
+            "A value is chosen once a majority accepts it in one ballot. "
+            "Later ballots must propose that value."
+        )
+        columns = [f"ballot {self.ballots.show(b)}" for b in sorted(ballots)]
+        return table.picture(
+            "What was proposed, promised and accepted in each ballot", columns, note
+        )
+
     def order_witness(self, events: list[tuple[Any, str]]) -> list[tuple[Any, str]]:
         """Reorders a witness so that its last event does not happen before any of the others.
 
@@ -388,18 +426,18 @@ class Paxos(Timeline):
         return listed([self.names[process] for process in processes]) if len(processes) else ""
 
     def where(self, steps: PaxosSteps) -> str:
-        """The phrase `` in instance 3``; empty if there is only one instance, or all are meant."""
+        """Returns `` in instance 3``, or nothing if there is only one instance or all are meant."""
         name = self._instance_name(steps)
         return f" in instance {name}" if name else ""
 
     def about(self, steps: PaxosSteps) -> dict[str, str]:
-        """The instance, as a fact of a violation."""
+        """Returns the instance, as a fact of a violation."""
         name = self._instance_name(steps)
         return {"instance": name} if name else {}
 
     def _instance_name(self, steps: PaxosSteps) -> str:
-        known = self.present("paxos.instance")[steps.at[0]] and steps.instance[0] >= 0
-        return str(self.value("paxos.instance", steps.at[0])) if known else ""
+        is_named = self.present("paxos.instance")[steps.at[0]] and steps.instance[0] >= 0
+        return str(self.value("paxos.instance", steps.at[0])) if is_named else ""
 
     # Acceptors
 
@@ -409,26 +447,27 @@ class Paxos(Timeline):
 
         The latter are those that promise, accept or are asked to, padded to the run's `n`.
         """
-        lists = [] if self._unreadable else self.groups("paxos.acceptors")[1]
-        if lists:
-            members = np.array(lists[0][0], np.int64)
+        declarations = [] if self._unreadable else self.groups("paxos.acceptors")[1]
+        if declarations:
+            [declared] = declarations[0]
+            members = np.array(declared, np.int64)
             reason = None
-            if len(lists) > 1:
+            if len(declarations) > 1:
                 reason = Statement(Why.CONTRADICTORY, "paxos.acceptors is not the same everywhere")
             elif not len(members):
                 reason = Statement(Why.UNDECLARED, "paxos.acceptors is empty")
             return Acceptors(members, unnamed=0, declared=True, reason=reason)
 
-        members = np.flatnonzero(self.in_run(Paxos._acting))
+        members = np.flatnonzero(self.in_run(Paxos._find_acting_acceptors))
         declared_count = self.trace.run.n
         unnamed = max((declared_count or 0) - len(members), 0)
         return Acceptors(members, unnamed, declared=declared_count is not None)
 
-    def _acting(self) -> Bool:
-        asked = (
-            self.named("paxos.prepare", "paxos.accept") & self.kind(Kind.SEND) & (self.peer >= 0)
-        )
-        return self.any_of(self.promises.process, self.acceptances.process, self.peer[asked])
+    def _find_acting_acceptors(self) -> Bool:
+        """Shape (names,): the processes that promise, accept, or are asked to."""
+        sends_request = self.named("paxos.prepare", "paxos.accept") & self.kind(Kind.SEND)
+        asked = self.peer[sends_request & (self.peer >= 0)]
+        return self.any_of(self.promises.process, self.acceptances.process, asked)
 
     def any_of(self, *processes: Int64) -> Bool:
         """Shape (names,): which processes are among these."""
@@ -437,58 +476,62 @@ class Paxos(Timeline):
     # Which processes would have recorded a step
 
     @cached_property
-    def known(self) -> Past:
+    def past(self) -> Past:
         """What a process could know before an event."""
         return Past(self, unique(self.process), {}, messages_only=True)
 
-    def happened(self, first: Int64, second: Int64) -> Bool:
+    def is_no_later(self, first: Int64, second: Int64) -> Bool:
         """Whether each event of `first` is or precedes its counterpart, even without a message."""
         if not len(self.time_rank):
-            return self.known.precedes(first, second)
+            return self.past.precedes(first, second)
         before: Bool = self.time_rank[first] <= self.time_rank[second]
         return before
 
     @cached_property
-    def starts(self) -> Bool:
+    def records_start(self) -> Bool:
         """Shape (names,): processes that record their start, or leave out nothing."""
         return self.starts_with("paxos.init", "smr.init") | self.among(self.gaps.declared_all)
 
     def records_until(self, at: Int64, records: Bool) -> Bool:
-        """Shape (events, names): the processes that recorded every event of a sort.
-
-        Only the events that came before each given event count.
+        """Shape (events, names): the processes that recorded all steps of a sort up to each event.
 
         Such a log has its start (paxos.init) and continues past the event, so nothing relevant was
         cut.
 
         records: shape (names,): the processes that are known to record that sort.
         """
-        ends = np.maximum(self.execution.program_order.starts[1:] - 1, 0)
-        reaches = np.zeros((len(at), len(self.names)), np.bool_)
-        goes_on = self.happened(np.repeat(at, len(ends)), np.tile(ends, len(at)))
-        reaches[:, : len(ends)] = goes_on.reshape(len(at), len(ends))
-        reaches |= self.among(self.gaps.declared_all) & self.assumed_whole.processes
-        return reaches & records & self.starts
+        log_ends = np.maximum(self.execution.program_order.starts[1:] - 1, 0)
+        ends_later = self.is_no_later(np.repeat(at, len(log_ends)), np.tile(log_ends, len(at)))
+        reaches_event = np.zeros((len(at), len(self.names)), np.bool_)
+        reaches_event[:, : len(log_ends)] = ends_later.reshape(len(at), len(log_ends))
+        reaches_event |= self.among(self.gaps.declared_all) & self.assumed_whole.processes
+        return reaches_event & records & self.records_start
 
     def records_requested_steps(
-        self, steps: PaxosSteps, request: str, answer: str, asked: PaxosSteps
+        self, steps: PaxosSteps, request: str, response: str, requests: PaxosSteps
     ) -> Bool:
         """Shape (names,): the acceptors that record the steps that others request.
 
         Each has a step at the receipt of a request, at the response to one, or for another
         process's ballot.
+
+        request, response: the names of those events, such as paxos.prepare and paxos.promise.
         """
         steps = self.own(steps)
-        which, of = steps.join(asked, "instance", "ballot")
-        for_others = np.zeros(len(steps), np.bool_)
-        for_others[which[steps.process[which] != asked.process[of]]] = True
+        step_row, request_row = steps.join(requests, "instance", "ballot")
+        is_asked_by_other = steps.process[step_row] != requests.process[request_row]
+        is_for_other = np.zeros(len(steps), np.bool_)
+        is_for_other[step_row[is_asked_by_other]] = True
         if self.logging.is_free_form:  # A printed line need not say who asked.
-            for_others |= self.among(self.gaps.declared_all)[steps.process]
-        received = self.kind(Kind.RECEIVE)[steps.at]
-        sent = self.kind(Kind.SEND)[steps.at]
-        shown = (self.named(request)[steps.at] & received) | (
-            self.named(answer)[steps.at] & (sent | for_others)
-        )
-        responded = isin(np.arange(len(self.rows)), steps.at[shown])
-        lost = self.named(request, answer) & ((self.instance == MISSING) | (self.ballot < 0))
-        return self.or_declared(self.shows(responded)) & ~self.shows(lost)
+            is_for_other |= self.among(self.gaps.declared_all)[steps.process]
+
+        is_received = self.kind(Kind.RECEIVE)[steps.at]
+        is_sent = self.kind(Kind.SEND)[steps.at]
+        at_request = self.named(request)[steps.at] & is_received
+        at_response = self.named(response)[steps.at] & (is_sent | is_for_other)
+        is_requested_step = isin(np.arange(len(self.rows)), steps.at[at_request | at_response])
+
+        # An event without its instance or ballot may be the very step that a rule looks for.
+        lacks_field = (self.instance == MISSING) | (self.ballot < 0)
+        is_unclear = self.named(request, response) & lacks_field
+        return self.or_declared(self.shows(is_requested_step)) & ~self.shows(is_unclear)

@@ -141,7 +141,7 @@ def describe_wrong_value(paxos: Paxos, proposal: PaxosSteps, votes: PaxosSteps) 
     events.append((at, f"proposal of ballot {ballot} with {value}"))
 
     # The rule is about lower ballots, not earlier ones.
-    came_later = paxos.happened(np.full(len(votes), at), votes.at)
+    came_later = paxos.is_no_later(np.full(len(votes), at), votes.at)
     verb = "accepted" if came_later.any() else "had accepted"
     clauses = []
     for alike in votes.per("ballot", "value"):
@@ -170,9 +170,9 @@ def describe_early_request(paxos: Paxos, request: PaxosSteps) -> Violation:
     promises = paxos.promises
     for_instance = isin(promises.instance, [request.instance[0], ALL])
     promises = promises[for_instance & (promises.ballot == request.ballot[0])]
-    in_time = paxos.known.includes(promises.at, at)
+    in_time = paxos.past.includes(promises.at, at)
     if not paxos.kind(Kind.RECEIVE).any():
-        in_time = paxos.happened(promises.at, np.full(len(promises), at))
+        in_time = paxos.is_no_later(promises.at, np.full(len(promises), at))
     counted = isin(promises.process, acceptors.members) & in_time
     promises = promises[counted].first("process")
     promisers = _names(paxos, promises.process)
@@ -202,7 +202,7 @@ def describe_early_learning(paxos: Paxos, learned: PaxosSteps) -> Violation:
     votes = paxos.acceptances
     for_value = votes.among(learned, "instance", "value")
     votes = votes[for_value & isin(votes.process, acceptors.members)]
-    votes = votes[paxos.happened(votes.at, np.full(len(votes), at))].first("ballot", "process")
+    votes = votes[paxos.is_no_later(votes.at, np.full(len(votes), at))].first("ballot", "process")
     ballots = votes.per("ballot")
     under_ballot = ""
     if len(ballots):  # Show the ballot that came closest to a majority.
