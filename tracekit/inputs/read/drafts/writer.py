@@ -1,4 +1,19 @@
-"""Writes a whole mapping for a log with a known layout: all its subjects, and their questions."""
+"""Writes a *draft*: a guessed mapping that says what the rows of a log mean.
+
+A log may be about several *subjects*, such as elections and clients' calls. Each is drafted on its
+own, as a `Part`, and gets a table that applies only to its rows::
+
+    12:00:01 n1 became leader in term 1     [[event]]
+    12:00:03 n2 became leader in term 2     only = { meaning = ["leader"] }
+
+    12:00:02 c1 put x=1 ok                  [operation]
+    12:00:04 c2 get x -> 1                  only = { meaning = ["read ok", "write ok"] }
+
+A draft that left rows out in silence could pass a broken run. So it says what it is unsure of. A
+subject whose rows cannot be told apart, or rows that may matter but have no meaning, become an
+`OpenQuestion`. A *rival*, which is another subject that fits the same rows, becomes an
+``[[otherwise]]`` table. The analysis withdraws the verdicts that depend on either.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +32,7 @@ from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
 from tracekit.inputs.read.drafts.omissions.lines import Omissions
 from tracekit.inputs.read.drafts.parts import Part, Parts
 
-FIELDS = (
+SUBJECT_FIELDS = (
     "f",
     "smr.command",
     "raft.role",
@@ -27,13 +42,16 @@ FIELDS = (
     "lamport",
     "vclock",
 )
-"""One of these fields stands for a subject whose rows no condition can tell from the others."""
+"""The fields that are typical of a subject. A question about a subject is attached to one."""
+MAX_UNMAPPED = 8
+"""The most columns that a draft lists as not mapped."""
 
 
 class Writer:
-    """Drafts the main subject at once, so that layouts can be compared.
+    """Writes the draft for a log with a known layout.
 
-    It drafts the rest when the mapping is written.
+    Creating it drafts only the main subject, which is enough to compare layouts. `write` does the
+    rest.
 
     Parameters
     ----------
@@ -56,16 +74,19 @@ class Writer:
         self.top = top
         self.layout = layout
         self.unmatched = unmatched
-        self.files = log.log
-        self.ignored: list[str] = []
-        if repeats := echoes.in_rows(log):
-            own = ~repeats[0]
-            self.parts = Parts(log.select(own), layout, about)
+
+        # An *echo* is a server's line about a client's call, which would count as a second call.
+        # Echoes are left out only if the other rows are calls that can be checked.
+        if echo := echoes.in_rows(log):
+            is_echo, pattern = echo
+            self.parts = Parts(log.select(~is_echo), layout, about)
             if self.parts.main.subject.is_calls and self.parts.main.can_decide:
-                self.ignored = [repeats[1]]
-                self.files = log.log[own]
+                self.echo_patterns = [pattern]
+                self.file_of_row = log.log[~is_echo]
                 return
         self.parts = Parts(log, layout, about)
+        self.echo_patterns = []
+        self.file_of_row = log.log
 
     def write(self, ignored: Sequence[str]) -> Tables:
         """Returns the mapping.
@@ -73,57 +94,65 @@ class Writer:
         ignored: patterns for lines that were removed from the log.
         """
         main = self.parts.main
-        lines = main.lines(is_asked=self.parts.is_asked)
+        tables = main.lines(is_asked=self.parts.is_asked)
         parts = [main]
         if main.tables.checkable and main.mapping is not None:
-            lines, parts = self._with_other_subjects(lines)
-        top = [*self.top, *self._ignore_line(parts, ignored)]
+            tables, parts = self._add_other_subjects(tables)
+
+        top = [*self.top, *self._write_ignore(parts, [*ignored, *self.echo_patterns])]
         if any(part.log.one_recorder for part in parts):
             top.append("one_recorder = true    # the lines are in the order of their events")
-        lines = [*top, "", *self.layout, *lines, *_list_unused(main.log, lines)]
-        meant = np.bincount(self.files, main.understood).astype(int)
+        lines = [*top, "", *self.layout, *tables, *_list_unmapped(main.log, tables)]
+
+        understood_per_file = np.bincount(self.file_of_row, main.understood).astype(int)
         unused = unused_columns(self.parts.log, parts) if main.log.is_table else []
         return replace(
             main.tables,
             lines=lines,
             topic=main.subject.topic,
-            meant=tuple(meant.tolist()),
-            unused=tuple(_as_objects(unused, self.parts.log.paths)),
+            meant=tuple(understood_per_file.tolist()),
+            unused=tuple(_collapse_objects(unused, self.parts.log.paths)),
         )
 
-    def _with_other_subjects(self, lines: list[str]) -> tuple[list[str], list[Part]]:
-        """Adds the subjects of the other rows, what is still left out, and the rivals."""
+    def _add_other_subjects(self, lines: list[str]) -> tuple[list[str], list[Part]]:
+        """Adds other subjects, questions and rivals to the lines of the main subject.
+
+        Returns all lines, and the parts that they map.
+        """
         parts = [self.parts.main]
-        doubts: list[OpenQuestion] = []
+        questions: list[OpenQuestion] = []
         for other in self.parts.coexisting():
             if conditions := self.parts.conditions([*parts, other]):
                 parts.append(other)
                 lines = self.parts.joint_lines(parts, conditions)
-            else:
+            else:  # No condition tells its rows from the others.
                 evidence = f"the draft leaves out lines about {other.subject.topic}"
-                field = next(field for field in (*FIELDS, "kind") if field in other.columns)
-                doubts.append(
-                    OpenQuestion("unread", field, [{"if": "that matters", "because": evidence}])
-                )
-        doubts += self.arrays.doubts(self.parts.main.paths("process"))
+                field = next(field for field in (*SUBJECT_FIELDS, "kind") if field in other.columns)
+                reading = {"if": "that matters", "because": evidence}
+                questions.append(OpenQuestion("unread", field, [reading]))
+
+        questions += self.arrays.doubts(self.parts.main.paths("process"))
         omissions = Omissions(self.parts.log, parts, self.unmatched())
-        lines = with_questions(lines, [*omissions.doubts(), *doubts])
-        rivals = self.parts.rivals() if len(parts) == 1 else ()
-        return lines + [line for rival in rivals for line in self.parts.rival_lines(rival)], parts
+        lines = with_questions(lines, [*omissions.doubts(), *questions])
 
-    def _ignore_line(self, parts: Sequence[Part], patterns: Sequence[str]) -> list[str]:
-        """Ignores the rows that a subject has no use for, but only if there is no other subject.
+        if len(parts) == 1:
+            for rival in self.parts.rivals():
+                lines += self.parts.rival_lines(rival)
+        return lines, parts
 
-        They may be the rows of that other subject.
-        """
-        is_alone = all(part.is_beside for part in parts[1:])
-        idle = parts[0].log.ignore if is_alone else {}
-        repeats = [*patterns, *self.ignored]
-        if any(line.startswith("ignore") for line in self.layout) or not (idle or repeats):
+    def _write_ignore(self, parts: Sequence[Part], echo_patterns: Sequence[str]) -> list[str]:
+        """Returns the line ``ignore = ...``, if there is something to ignore and no such line yet."""
+        if any(line.startswith("ignore") for line in self.layout):
             return []
-        if not repeats:
-            return [f"ignore = {inline(idle)}    # these lines do not affect any check"]
-        rules = [*repeats, idle] if idle else repeats
+        # The rows that the main subject has no use for may be those of another subject.
+        main, *others = parts
+        has_one_subject = all(part.is_beside for part in others)
+        irrelevant = main.log.ignore if has_one_subject else {}
+        if not irrelevant and not echo_patterns:
+            return []
+        if not echo_patterns:
+            return [f"ignore = {inline(irrelevant)}    # these lines do not affect any check"]
+        rules = [*echo_patterns, irrelevant] if irrelevant else echo_patterns
         return [
             (
                 f"ignore = {inline(rules)}    # a server's line with a client's request id is not "
@@ -132,32 +161,32 @@ class Writer:
         ]
 
 
-def _as_objects(unused: Sequence[str], paths: Sequence[str]) -> list[str]:
-    """Names an object in place of its members, if none of them is used."""
+def _collapse_objects(unused: Sequence[str], paths: Sequence[str]) -> list[str]:
+    """Returns the unused columns, with ``a`` in place of ``a.b`` and ``a.c`` if that is all of a."""
     used = [path for path in paths if path not in unused]
 
-    def outermost(path: str) -> str:
-        objects = accumulate(path.split("."), "{}.{}".format)
-        unread = (one for one in objects if not any(own.startswith(f"{one}.") for own in used))
-        return next(unread, path)
+    def find_outermost(path: str) -> str:
+        for prefix in accumulate(path.split("."), "{}.{}".format):
+            if not any(column.startswith(f"{prefix}.") for column in used):
+                return prefix
+        return path
 
-    return list(dict.fromkeys(map(outermost, unused)))
+    return list(dict.fromkeys(map(find_outermost, unused)))
 
 
-def _list_unused(log: LogColumns, tables: Sequence[str]) -> list[str]:
-    """Lists the columns that vary but got no meaning.
+def _list_unmapped(log: LogColumns, tables: Sequence[str]) -> list[str]:
+    """Returns a comment that lists the columns that vary but got no meaning.
 
     A key or a process among them would change the verdict.
     """
     text = "\n".join(tables)
-    left = [
+    unmapped = [
         path
         for path in log.free()
         if inline(path) not in text and len(log.table.column(path).distinct) > 1
     ]
-    seen = {
-        path: ", ".join(shorten(value, 20) for value in log.examples(path, SHOWN))
-        for path in left[:8]
-    }
-    lines = [clean(f"#   {path}: {values}") for path, values in seen.items()]
+    lines = []
+    for path in unmapped[:MAX_UNMAPPED]:
+        examples = ", ".join(shorten(value, 20) for value in log.examples(path, SHOWN))
+        lines.append(clean(f"#   {path}: {examples}"))
     return ["", "# Columns that are not mapped:", *lines] if lines else []
