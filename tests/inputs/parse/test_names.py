@@ -15,6 +15,7 @@ from tracekit.inputs.parse import names
 from tracekit.inputs.parse.names import find_unknown, without_names
 from tracekit.inputs.read.accounts.leftovers import signs_in
 from tracekit.inputs.read.drafts.infer import draft
+from tracekit.inputs.read.drafts.prose import calls as call_readers
 from tracekit.inputs.read.drafts.prose import messages, protocols
 from tracekit.inputs.read.drafts.prose.sentences import Sentence, tokenize
 from tracekit.inputs.read.drafts.subjects.meanings import SUBJECTS
@@ -56,7 +57,7 @@ def test_only_unknown_words_that_vary_are_names(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("module", [protocols, messages])
+@pytest.mark.parametrize("module", [protocols, call_readers, messages])
 def test_no_word_that_a_reader_asks_for_is_a_name(module):
     calls = ast.walk(ast.parse(inspect.getsource(module)))
     asked = " ".join(

@@ -16,6 +16,7 @@ from tracekit.analysis.causes import wordings
 from tracekit.english.lists import WORDS
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.drafts.infer import _choose_layout
+from tracekit.inputs.read.drafts.prose import calls as call_readers
 from tracekit.inputs.read.drafts.prose import messages as message_readers
 from tracekit.inputs.read.drafts.prose import protocols as readers
 from tracekit.inputs.read.drafts.prose.sentences import Sentence, tokenize
@@ -88,7 +89,8 @@ def effect(how, text):
         except TracekitError:
             return "nothing"
     sentence = Sentence(text, tuple(tokenize(text)), ())
-    reading = (getattr(readers, how, None) or getattr(message_readers, how))(sentence)
+    read = getattr(readers, f"read_{how}", None) or getattr(call_readers, f"read_{how}", None)
+    reading = (read or getattr(message_readers, how))(sentence)
     slots = (
         [f"{name}={sentence.at(k).text}" for name, k in reading.slots.items() if k is not None]
         if reading

@@ -24,7 +24,7 @@ from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.drafts.guesses import any_of
 from tracekit.inputs.read.drafts.line_shapes import is_sentence, message_of, shorten_values
-from tracekit.inputs.read.drafts.prose.protocols import raft
+from tracekit.inputs.read.drafts.prose.protocols import read_raft
 from tracekit.inputs.read.drafts.prose.sentences import Reading, Sentence, tokenize
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
@@ -110,7 +110,7 @@ def _propose(lines: Sequence[str], *, has_many_files: bool) -> Iterator[tuple[st
 
 def _read(sentence: Sentence, has_many_files: bool) -> Reading | None:
     """Returns the reading of a step in an election, if the sentence has all that its verb needs."""
-    reading = raft(sentence)
+    reading = read_raft(sentence)
     if reading is None or reading.meaning not in VERBS or "term" not in reading.slots:
         return None
     is_label = sentence.at(reading.verb + 1).text == "="  # "votedFor=2" only shows a state.

@@ -37,7 +37,7 @@ def act_of(label: str) -> str | None:
 
 def raft(s: Sentence) -> Reading | None:
     """Reads the steps of Raft's log as well as its elections."""
-    stated = protocols.raft(s)
+    stated = protocols.read_raft(s)
     if any(token.variable for token in s.tokens) or (stated and stated.meaning != "apply"):
         return stated
     if len(split_words(s.text)) == 1 and (role := step_of(s.text, "role")):
@@ -59,7 +59,7 @@ def is_request(label: str) -> bool:
 
 def commit(s: Sentence) -> Reading | None:
     """Reads the votes and decisions of atomic commit."""
-    reading = protocols.commit(s) or _message(s)
+    reading = protocols.read_commit(s) or _message(s)
     if not reading and has_word(s.text, "@under_way") and not has_word(s.text, "@hedges"):
         return Reading(UNDER_WAY, 0)
     return reading
@@ -67,7 +67,7 @@ def commit(s: Sentence) -> Reading | None:
 
 def lock(s: Sentence) -> Reading | None:
     """Reads requests for a lock as well as its grants and releases."""
-    reading = protocols.lock(s)
+    reading = protocols.read_lock(s)
     if not reading and has_word(s.text, "@asks") and not act_of(s.text) and s.about("@lock"):
         return Reading("lock.request", 0)
     return reading

@@ -30,6 +30,7 @@ from tracekit.inputs.read.drafts.log_columns import (
     best_of,
     inline,
 )
+from tracekit.inputs.read.drafts.prose import calls as call_readers
 from tracekit.inputs.read.drafts.prose import messages as message_readers
 from tracekit.inputs.read.drafts.prose import protocols as readers
 from tracekit.inputs.read.drafts.prose.mining import Messages
@@ -371,14 +372,14 @@ SUBJECTS = (
         needs="@marker",
         read_label=labels.snapshot,
     ),
-    Subject("queues", "partition", readers.partition, partial(_events, protocols.partitions)),
-    Subject(CALLS, "isolation", readers.statement, calls.statements),
+    Subject("queues", "partition", readers.read_partition, partial(_events, protocols.partitions)),
+    Subject(CALLS, "isolation", call_readers.read_statement, calls.statements),
     Subject(CALLS, HISTORY, None, calls.calls, coexists=True),
     Subject("replicas", "consistency", None, partial(_events, protocols.replicas)),
     Subject(
         "leaders",
         "raft smr timing clock channel",
-        readers.raft,
+        readers.read_raft,
         partial(_events, protocols.raft),
         coexists=True,
         read_label=labels.raft,
@@ -386,7 +387,7 @@ SUBJECTS = (
     Subject(
         "commits",
         "atomic-commit clock channel",
-        readers.commit,
+        readers.read_commit,
         partial(_events, protocols.commit),
         coexists=True,
         read_label=labels.commit,
@@ -394,22 +395,24 @@ SUBJECTS = (
     Subject(
         "locks",
         "lock",
-        readers.lock,
+        readers.read_lock,
         partial(_events, protocols.lock),
         coexists=True,
         read_label=labels.lock,
     ),
-    Subject("leaders", "lock timing", readers.leadership, partial(_events, protocols.leadership)),
+    Subject(
+        "leaders", "lock timing", readers.read_leadership, partial(_events, protocols.leadership)
+    ),
     Subject("locks", "lock", None, _intervals),
     Subject(
         "broadcasts",
         "broadcast clock channel",
-        readers.broadcast,
+        readers.read_broadcast,
         partial(_events, protocols.broadcasts),
     ),
-    Subject("queues", "consistency queue", readers.queue, calls.queue),
-    Subject("queues", "lock", readers.job, partial(_events, protocols.jobs)),
-    Subject(CALLS, HISTORY, readers.call, calls.calls, coexists=True),
+    Subject("queues", "consistency queue", readers.read_queue, calls.queue),
+    Subject("queues", "lock", readers.read_job, partial(_events, protocols.jobs)),
+    Subject(CALLS, HISTORY, call_readers.read_call, calls.calls, coexists=True),
     Subject(
         "snapshots",
         "snapshot",
