@@ -114,9 +114,13 @@ class LineTable:
         is_first: Bool = self.heads == np.arange(len(self))
         return is_first
 
-    def reuse(self, **columns: Values | Int64) -> LineTable:
-        """Takes columns such as `shapes` that are already known, and returns the table."""
-        vars(self).update(columns)
+    def reuse(self, *, shapes: Values | None = None, levels: Int64 | None = None) -> LineTable:
+        """Returns the table, which from now on uses these columns instead of computing them."""
+        # They are cached, and not fields, so that a table with other lines never inherits them.
+        if shapes is not None:
+            object.__setattr__(self, "shapes", shapes)
+        if levels is not None:
+            object.__setattr__(self, "levels", levels)
         return self
 
     def find_events(self, rows: Int64, numbers: Int64) -> Int64:
