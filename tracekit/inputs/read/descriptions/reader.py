@@ -54,6 +54,8 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 
+Reread = Callable[..., list[Trace]]
+
 
 def read_described(
     path: Path,
@@ -87,103 +89,150 @@ def read_described(
         log, ledger = open_rows(path, mapping, data)
     reread = partial(read_described, path, data=data, writers=writers)
     with collector_paused():
-        return _read(
-            path, log, ledger, mapping, reread, longer, starts, reads_near_misses=reads_near_misses
+        matched = _MatchedLog(
+            path, log, mapping, ledger, longer, reads_near_misses=reads_near_misses
         )
+        return matched.read(reread, starts)
 
 
-def _read(
-    path: Path,
-    log: DescribedLog,
-    ledger: Ledger,
-    mapping: MappingFile,
-    reread: Callable[..., list[Trace]],
-    longer: Longer | None,
-    starts: Int64 | None,
-    *,
-    reads_near_misses: bool,
-) -> list[Trace]:
-    description = Description(mapping.lines)
-    columns = Columns(log)
-    matches, leftovers, is_free = _match(log, mapping, ledger.data, reads_near_misses)
-    tails = Tails(log, description, is_drafted=mapping.drafted)
-    if longer:
-        matches = [tails.lengthen(some, longer) for some in matches]
+class _MatchedLog:
+    """A log whose lines have been matched against the templates. `read` makes runs of them."""
 
-    fields = Fields(log, description, matches, columns, mapping.layout.by_cells)
-    batches = list(fields.batches(matches))
-    line_times = find_line_times(columns, description, matches, batches, mapping.zone)
-    translator = Translator(log, description, line_times, mapping.zone)
-    empty_cells = EmptyCells(log, description)
+    def __init__(
+        self,
+        path: Path,
+        log: DescribedLog,
+        mapping: MappingFile,
+        ledger: Ledger,
+        longer: Longer | None,
+        *,
+        reads_near_misses: bool,
+    ) -> None:
+        self.path = path
+        self.log = log
+        self.mapping = mapping
+        self.ledger = ledger
+        self.description = description = Description(mapping.lines)
 
-    def translate(some: Iterable[Batch]) -> Events:
-        if not mapping.drafted:
-            some = map(fields.with_other_keys, some)
-        filled = list(map(empty_cells.fill_arguments, some))
-        return empty_cells.fill_results(translator.translate(filled), filled)
+        columns = Columns(log)
+        matches, self.leftovers, self.is_free = _match(log, mapping, ledger.data, reads_near_misses)
+        self.tails = Tails(log, description, is_drafted=mapping.drafted)
+        if longer:
+            matches = [self.tails.lengthen(some, longer) for some in matches]
+        self.matches = matches
 
-    events = translate(batches)
-    tests = LoggedTests(log)
-    counts_lines = COUNTER in description.references
-    has_declared_runs = description.has(NEW_RUN)
-    if mapping.layout.is_joined and not has_declared_runs:
-        tests.find_starts(events, counts_lines=counts_lines)
-    elif not has_declared_runs:
-        if starts is None:
-            starts = tests.split(events, counts_lines=counts_lines)
-        reread = partial(reread, starts=starts)
-        if len(starts):
-            fields.runs = np.searchsorted(starts, log.numbers, "right")
-            if counts_lines:  # Each run counts from 1.
-                events = translate(fields.batches(matches))
-    if not mapping.drafted:  # This names the value that is not a number.
-        mistyped = list(fields.batches(leftovers.mistyped))
-        Translator(log, description, None, mapping.zone).translate(mistyped)
-        ledger.notes += describe_unread(description)
+        self.fields = Fields(log, description, matches, columns, mapping.layout.by_cells)
+        self.batches = list(self.fields.batches(matches))
+        line_times = find_line_times(columns, description, matches, self.batches, mapping.zone)
+        self.translator = Translator(log, description, line_times, mapping.zone)
+        self.empty_cells = EmptyCells(log, description)
 
-    traces = []
-    near_rows = leftovers.near_rows
-    announcements = find_announcements(fields, batches, leftovers.near_misses)
-    late_lines = LateLines(log, events, fields.runs)
-    own_events = late_lines.remove_certain(events)
-    events_by_run = dict(split_runs(own_events, fields.runs, near_rows))
-    tests.find_several(own_events, fields.runs, is_declared=has_declared_runs)
-    for number, own in events_by_run.items():
+    def read(self, reread: Reread, starts: Int64 | None) -> list[Trace]:
+        """Returns a trace for each run. See `read_described` for `starts`.
+
+        reread: reads the log again in another way, so that a guess can be tested.
+        """
+        log = self.log
+        fields = self.fields
+        events = self._translate(self.batches)
+
+        # Unless the user says where runs begin, the tests in the log do.
+        tests = LoggedTests(log)
+        counts_lines = COUNTER in self.description.references
+        has_declared_runs = self.description.has(NEW_RUN)
+        if self.mapping.layout.is_joined and not has_declared_runs:
+            tests.find_starts(events, counts_lines=counts_lines)
+        elif not has_declared_runs:
+            if starts is None:
+                starts = tests.split(events, counts_lines=counts_lines)
+            reread = partial(reread, starts=starts)
+            if len(starts):
+                fields.runs = np.searchsorted(starts, log.numbers, "right")
+                if counts_lines:  # Each run counts from 1.
+                    events = self._translate(fields.batches(self.matches))
+        if not self.mapping.drafted:
+            self._report_mistakes()
+
+        announcements = find_announcements(fields, self.batches, self.leftovers.near_misses)
+        late_lines = LateLines(log, events, fields.runs)
+        timely_events = late_lines.remove_certain(events)
+        events_by_run = dict(split_runs(timely_events, fields.runs, self.leftovers.near_rows))
+        tests.find_several(timely_events, fields.runs, is_declared=has_declared_runs)
+
+        traces = []
+        for number, own in events_by_run.items():
+            guesses = self._collect_guesses(reread, number, own, announcements, tests)
+            traces.append(build_run(self.path, own, self.translator, guesses, number))
+        traces = self._add_account(traces, announcements)
+        if fields.runs.any():
+            traces = _with_run_bounds(traces, log, fields.runs)
+
+        finished = []
+        for trace, (number, own) in zip(traces, events_by_run.items(), strict=True):
+            # These guesses are tested by building the finished run again from other events.
+            read_run = partial(_read_one, reread, number)
+            new_guesses = partial(Guesses, self.mapping, read_run, log.scope)
+            build = partial(_rebuild, trace, self.path, self.translator, new_guesses)
+            inferred = (
+                *trace.inferred,
+                *tests.guesses,
+                *late_lines.doubt(own, build),
+                *self.empty_cells.doubt(own, build),
+            )
+            finished.append(tests.mark(replace(trace, inferred=inferred), number, own))
+        return finished
+
+    def _translate(self, batches: Iterable[Batch]) -> Events:
+        """Returns the events that some matched lines stand for."""
+        if not self.mapping.drafted:
+            batches = map(self.fields.with_other_keys, batches)
+        filled = list(map(self.empty_cells.fill_arguments, batches))
+        return self.empty_cells.fill_results(self.translator.translate(filled), filled)
+
+    def _report_mistakes(self) -> None:
+        """Raises an error that names a value that is not a number, and notes unread placeholders."""
+        mistyped = list(self.fields.batches(self.leftovers.mistyped))
+        Translator(self.log, self.description, None, self.mapping.zone).translate(mistyped)
+        self.ledger.notes += describe_unread(self.description)
+
+    def _collect_guesses(
+        self, reread: Reread, number: int, events: Events, announcements: Int64, tests: LoggedTests
+    ) -> Guesses:
+        """Returns what was guessed about the lines of one run, each with its other readings."""
+        log = self.log
+        mapping = self.mapping
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
-        guesses.made += tails.offer(partial(_read_longer, reread, number, mapping))
-        guesses.made += dict.fromkeys(fields.doubt_headers(number))
+        guesses.made += self.tails.offer(partial(_read_longer, reread, number, mapping))
+        guesses.made += dict.fromkeys(self.fields.doubt_headers(number))
         if not mapping.drafted:
-            guesses.made += doubt_long_names(description, guesses)
-            guesses.made += offer_statuses(description, own, guesses)
-            guesses.made += doubt_endings(description, matches)
-        if len(rows := near_rows[fields.runs[near_rows] == number]):
+            guesses.made += doubt_long_names(self.description, guesses)
+            guesses.made += offer_statuses(self.description, events, guesses)
+            guesses.made += doubt_endings(self.description, self.matches)
+
+        near_rows = self.leftovers.near_rows
+        near_rows = near_rows[self.fields.runs[near_rows] == number]
+        if len(near_rows):
             read_all = partial(_read_one, partial(reread, reads_near_misses=True), number, mapping)
-            guesses.made.append(doubt_near_misses(log, rows, announcements, read_all))
+            guesses.made.append(doubt_near_misses(log, near_rows, announcements, read_all))
+
         may_repeat = not mapping.drafted and mapping.run.repeats != "keep"
         may_repeat &= not tests.has_several(number)  # Two tests may well print the same lines.
-        if may_repeat and len(copies := find_copies(log, own)):
+        if may_repeat and len(copies := find_copies(log, events)):
             read_run = partial(_read_one, reread, number, mapping)
-            guesses.made.append(doubt_copies(log, copies, ledger.data, read_run))
-        traces.append(build_run(path, own, translator, guesses, number))
-    accountant = Accountant(log, ledger, matches, is_free, leftovers, announcements)
-    last = accountant.close(traces.pop(), mapping, batches, tails)
-    traces = [replace(trace, accounts=last.accounts, set_aside=last.set_aside) for trace in traces]
-    traces.append(last)
-    if fields.runs.any():
-        traces = _with_run_bounds(traces, log, fields.runs)
+            guesses.made.append(doubt_copies(log, copies, self.ledger.data, read_run))
+        return guesses
 
-    finished = []
-    for trace, (number, own) in zip(traces, events_by_run.items(), strict=True):
-        new_guesses = partial(Guesses, mapping, partial(_read_one, reread, number), log.scope)
-        build = partial(_rebuild, trace, path, translator, new_guesses)
-        doubts = (
-            *tests.guesses,
-            *late_lines.doubt(own, build),
-            *empty_cells.doubt(own, build),
+    def _add_account(self, traces: Sequence[Trace], announcements: Int64) -> list[Trace]:
+        """Returns the runs with the account of the file's lines, which they all share."""
+        accountant = Accountant(
+            self.log, self.ledger, self.matches, self.is_free, self.leftovers, announcements
         )
-        doubted = replace(trace, inferred=(*trace.inferred, *doubts))
-        finished.append(tests.mark(doubted, number, own))
-    return finished
+        *earlier, last = traces
+        last = accountant.close(last, self.mapping, self.batches, self.tails)
+        earlier = [
+            replace(one, accounts=last.accounts, set_aside=last.set_aside) for one in earlier
+        ]
+        return [*earlier, last]
 
 
 def _match(
@@ -239,17 +288,13 @@ def _with_run_bounds(traces: Sequence[Trace], log: DescribedLog, runs: Int64) ->
     return bounded
 
 
-def _read_one(
-    read: Callable[..., list[Trace]], number: int, mapping: MappingFile, **text: bytes
-) -> Trace:
+def _read_one(read: Reread, number: int, mapping: MappingFile, **text: bytes) -> Trace:
     """Returns the run that so many `new-run` lines precede."""
     traces = read(replace(mapping, events=()), **text)
     return min(traces, key=lambda trace: abs(trace.run.other[UNLINKED]["run"] - number))
 
 
-def _read_longer(
-    read: Callable[..., list[Trace]], number: int, mapping: MappingFile, longer: Longer
-) -> Trace:
+def _read_longer(read: Reread, number: int, mapping: MappingFile, longer: Longer) -> Trace:
     with_tails = partial(_read_one, partial(read, longer=longer), number, mapping)
     return read_if_possible(with_tails, partial(_read_one, read, number, mapping))
 
