@@ -57,9 +57,9 @@ def test_only_unknown_words_that_vary_are_names(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("module", [protocols, call_readers, messages])
-def test_no_word_that_a_reader_asks_for_is_a_name(module):
-    calls = ast.walk(ast.parse(inspect.getsource(module)))
+@pytest.mark.parametrize("modules", [(protocols, call_readers), (messages,)])
+def test_no_word_that_a_reader_asks_for_is_a_name(modules):
+    calls = ast.walk(ast.parse("\n".join(map(inspect.getsource, modules))))
     asked = " ".join(
         argument.value
         for call in calls

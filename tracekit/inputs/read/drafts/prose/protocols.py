@@ -11,8 +11,8 @@ meaning, and the tokens that hold its values (its *slots*). This is what `read_r
     received vote from n2 in term 3    None     another process voted
 
 Most of the code rules out messages like the last two, because an invented event could accuse a
-correct run. A reader that is in doubt returns None. The line then counts as not understood, which
-can only make a verdict UNKNOWN (`analysis/verdicts/weighing.py`).
+correct run. A reader that is in doubt returns None. The line then counts as not understood, and
+prevents a pass of the checks that may need it (`analysis/verdicts/weighing.py`).
 
 The *speaker* is the process that wrote the message. A *position* (or `k`) is the index of a token,
 and None means that there is no such token. Readers ask a `Sentence` for them:
