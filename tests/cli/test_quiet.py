@@ -52,7 +52,6 @@ def test_the_first_command_of_the_readme_prints_ten_lines(tracekit):
     assert re.findall(r"^[A-Z]{4,}", "\n".join(lines), re.MULTILINE) == [
         "HOLDS",
         "NOTABLE",
-        "UNDECIDED",
         "READ",
         "ASSUMES",
     ]

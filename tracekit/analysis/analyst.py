@@ -36,10 +36,6 @@ from tracekit.analysis.parts.estimate import (
     ran_out_of_memory,
 )
 from tracekit.analysis.progress.check import with_summary
-from tracekit.analysis.rechecks.unused_templates import (
-    declares_all,
-    weigh_or_raise,
-)
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall
 from tracekit.base.immutable import immutable_value
@@ -180,6 +176,10 @@ class Analyst:
         Raises like `tracekit.analysis.whole.analyze` and `weigh_or_raise`.
         """
         result = self.judge(trace, settings, options, progress)
+        if not self.unused_templates:
+            return result
+        from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_or_raise
+
         try:
             return weigh_or_raise(result, self.unused_templates, declares_all(trace))
         except TracekitError as error:

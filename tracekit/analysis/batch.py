@@ -20,12 +20,6 @@ from typing import Any
 from tracekit.analysis import whole
 from tracekit.analysis.analyst import MIN_SPLIT, Analyst, check_whole
 from tracekit.analysis.parts.estimate import ran_out_of_memory
-from tracekit.analysis.rechecks.unused_templates import (
-    blame_template,
-    declares_all,
-    is_worth_reporting,
-    weigh_unused,
-)
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base.memory import sharing_results
 from tracekit.base.statements import Why, has_code
@@ -105,6 +99,8 @@ class Batch:
 
     def _hold_back(self, results: Results) -> Results:
         """Yields the results once one is worth reporting. If none is, blames an unused template."""
+        from tracekit.analysis.rechecks.unused_templates import blame_template, is_worth_reporting
+
         unused = self.analyst.unused_templates
         held_back = []
         for paths, full_result in results:
@@ -205,12 +201,19 @@ class Batch:
                         raise
                     yield paths, replace(whole.unchecked(trace), command=self.command)
                 else:
-                    unused = self.analyst.unused_templates
-                    result = weigh_unused(result, unused, declares_all(trace))
+                    result = self._weigh_unused(result, trace)
                     if len(runs) > 1:
                         self._traces[id(result.trace)] = result.trace, trace
                     rests_on = (*result.rests_on, *self.config.describe(*paths))
                     yield paths, replace(result, command=self.command, rests_on=rests_on)
+
+    def _weigh_unused(self, result: RunResult, trace: Trace) -> RunResult:
+        """Withdraws the verdicts that a template which matched nothing puts in doubt."""
+        if not self.analyst.unused_templates:
+            return result
+        from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_unused
+
+        return weigh_unused(result, self.analyst.unused_templates, declares_all(trace))
 
     def _may_use_workers(self, traces: Sequence[Trace], settings: Sequence[Settings]) -> bool:
         """Whether other processes may check the runs.

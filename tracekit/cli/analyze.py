@@ -129,7 +129,7 @@ Exit codes:
     metavar="GLOB",
     help=(
         "Require the checks that match this name or glob, such as clock.vector or 'raft.*'. "
-        "May be repeated. Default: the checks that the trace claims to pass, "
+        "May be repeated. Default: the checks that the trace lists as required, "
         "or else the default checks for its events. "
         "The name progress adds to the other checks, and makes a stuck run fail. "
         "No glob selects it."

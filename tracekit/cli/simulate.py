@@ -196,7 +196,7 @@ def _page(protocol: Protocol) -> str:
             "simulator."
         )
 
-    blocks.append("\b\nChecks that the protocol claims to pass:\n  " + "\n  ".join(protocol.claims))
+    blocks.append("\b\nChecks that the protocol must pass:\n  " + "\n  ".join(protocol.claims))
     example = shell.command("simulate", protocol.name, "--seed", 7, "-o", "run.parquet")
     blocks.append(f"\b\nExample:\n  {example}\n\nReference: {protocol.reference}")
     return "\n\n".join(blocks)

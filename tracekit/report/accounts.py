@@ -14,8 +14,8 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.verdicts.doubts import fork_of
 from tracekit.base.line_options import OPTION
 from tracekit.base.statements import Assumed, code_of, facts_of
-from tracekit.base.words import as_sentence, clean, count, listed
-from tracekit.report.finding import LABEL, labelled_block
+from tracekit.base.words import as_sentence, clean, count, listed, wrapped
+from tracekit.report.finding import LABEL, labelled_block, wrap_commands
 from tracekit.report.plain_words import (
     CALLS_BY_LINES,
     END_UNMARKED,
@@ -243,8 +243,15 @@ def _read_block(result: RunResult, verbose: bool, width: int, lists_templates: b
     )
     dismissals = {shape.dismiss for account in accounts for shape in account.shapes}
     templates = {clean(line) for line in lines if re.match(r"[\d,]+ × ", line)}
-    commands = {clean(line) for line in lines if ": tracekit convert " in line}
-    return labelled_block("READ", lines, width, dismissals | templates | commands)
+    rows = []
+    for line in lines:
+        if line in dismissals | templates:
+            rows.append(line)
+        elif line.startswith("to "):  # It offers a command.
+            rows += wrap_commands(clean(line), width - LABEL)
+        else:
+            rows += wrapped(clean(line), width - LABEL)
+    return labelled_block("READ", rows, width, to_paste=set(rows))
 
 
 def describe_cuts(result: RunResult) -> list[str]:

@@ -10,6 +10,11 @@ from tracekit.results import Verdict
 from tracekit.trace.origins.runner_tests import RunnerTest, name_with_verdict
 
 LABEL = 14
+TO_COPY = (
+    r"""--line (?:'[^']*'|"[^"]*")+|--[a-z-]+ \S+|tracekit (?:analyze|convert) .*|`[^`]*`"""
+    r"""|[\w.]+(?:'[^']*'|"[^"]*")? = (?:\{.*?\}|'[^']*'|\S+)"""
+)
+"""The parts of an instruction that must stay on one line."""
 
 
 def labelled_block(
@@ -24,6 +29,12 @@ def labelled_block(
     return "\n".join(
         f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines)
     )
+
+
+def wrap_commands(text: str, width: int) -> list[str]:
+    """Wraps a clean text, but never inside something that people will copy."""
+    glued = re.sub(TO_COPY, lambda part: part[0].replace(" ", "\0"), text)
+    return [line.replace("\0", " ") for line in wrapped(glued, width)]
 
 
 def verdict_block(verdict: Verdict, words: str, style: Style, width: int) -> str:

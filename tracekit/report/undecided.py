@@ -10,7 +10,7 @@ from dataclasses import replace
 from tracekit.analysis.verdicts.doubts import SUSPECTED, fork_of
 from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import Style, clean, count, listed, wrapped
-from tracekit.report.finding import LABEL
+from tracekit.report.finding import LABEL, wrap_commands
 from tracekit.report.measurements import NOTHING_EXAMINED, extent
 from tracekit.report.next_steps import merge_steps, next_steps, split_instruction
 from tracekit.report.plain_words import reword_choice
@@ -19,12 +19,8 @@ from tracekit.results import CheckResult, Verdict
 MAY_BELONG = ", which may belong to "
 """Each family reports the same skipped rows, and adds its own subject after these words."""
 GUESS = re.compile(r"The verdict depends on a guess: .+?\.(?= If )")
+TRY = "  try: "
 SKIPPED_ROWS = re.compile(r"(?P<number>\S+) rows? or fields? \w+ skipped \(first: (?P<place>\S+), ")
-TO_COPY = re.compile(
-    r"""--line (?:'[^']*'|"[^"]*")+|--[a-z-]+ \S+|tracekit analyze .*|`[^`]*`"""
-    r"""|[\w.]+(?:'[^']*'|"[^"]*")? = (?:\{.*?\}|'[^']*'|\S+)"""
-)
-"""The parts of a step that must stay on one line."""
 
 
 def unknown_blocks(
@@ -52,7 +48,8 @@ def unknown_blocks(
             shown = [_in_plain_words(check) for check in group[: 1 if brief else None]]
             reasons = _list_reasons(shown, group, width, names_all=False)
         lines = [_heading(group, style), *reasons]
-        lines += [line for step in steps for line in _wrap_step(clean(step), width)]
+        for step in steps:
+            lines += _hang(TRY, wrap_commands(clean(step), width - len(TRY)))
         blocks.append("\n".join(lines))
     return blocks
 
@@ -115,19 +112,14 @@ def _list_reasons(
             lines += [indent + line for line in wrapped(clean(heading), width - 2)]
             indent = "    "
         for reason in reasons:
-            lines += _wrap(f"{indent}why: ", clean(reason), width)
+            label = f"{indent}why: "
+            lines += _hang(label, wrapped(clean(reason), width - len(label)))
     return lines
 
 
-def _wrap(label: str, text: str, width: int) -> list[str]:
-    first, *rest = wrapped(text, width - len(label))
+def _hang(label: str, lines: Sequence[str]) -> list[str]:
+    first, *rest = lines
     return [label + first, *(" " * len(label) + line for line in rest)]
-
-
-def _wrap_step(step: str, width: int) -> list[str]:
-    """Wraps a step, but never inside something that people will copy."""
-    glued = TO_COPY.sub(lambda part: part[0].replace(" ", "\0"), step)
-    return [line.replace("\0", " ") for line in _wrap("  try: ", glued, width)]
 
 
 def _in_plain_words(check: CheckResult) -> CheckResult:

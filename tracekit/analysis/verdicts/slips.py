@@ -10,7 +10,8 @@ import re
 from dataclasses import replace
 
 from tracekit.base.arrays import Bool, unique
-from tracekit.base.words import clean, shorten
+from tracekit.base.words import clean
+from tracekit.english.headers import shorten_line
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.verbs import DIRECTIVES, find_verb
 from tracekit.results import CheckResult
@@ -52,7 +53,7 @@ def suspect_description(result: CheckResult, trace: Trace) -> CheckResult:
     use = max(uses, key=lambda use: use.count)
     hint = clean(
         "This rule fails nearly everywhere, so the template may be wrong. "
-        f'{use.place} says "{shorten(use.example)}", which was read as '
+        f'{use.place} says "{shorten_line(use.example)}", which was read as '
         f"`{'; '.join(use.verbs)}` with {use.understood}."
     )
     return replace(result, violations=(replace(first, unless=hint), *others))

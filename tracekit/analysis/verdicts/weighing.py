@@ -48,7 +48,7 @@ from tracekit.analysis.verdicts.doubts import (
 )
 from tracekit.base.immutable import amend
 from tracekit.base.statements import Statement, Why, facts_of, has_code
-from tracekit.base.words import count, shorten
+from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.origins.excerpt import Mark
@@ -355,11 +355,13 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
 
 
 def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) -> Doubt:
+    from tracekit.english.headers import shorten_line
+
     first = shapes[0]
     total = sum(shape.count for shape in shapes)
     sentence = (
         f"{count(total, 'line')} that tracekit did not understand may record what this check "
-        f"reads, such as {first.place}: {shorten(first.example)}"
+        f"reads, such as {first.place}: {shorten_line(first.quote or first.example)}"
     )
     reason = Statement(Why.INPUT_SKIPPED, sentence)
     if first.dismiss:

@@ -51,8 +51,8 @@ def command_for(system: System) -> click.Command:
             "--expect",
             str,
             None,
-            "Claim this consistency model, such as causal or eventual. The history keeps the "
-            "claim. Default: linearizable.",
+            "Require this consistency model, such as causal or eventual. The history records "
+            "it. Default: linearizable.",
             "MODEL",
         ),
         *(
