@@ -14,7 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
 from tracekit.base.words import listed
-from tracekit.trace.provenance.guesses import guesses_among
+from tracekit.trace.provenance.guesses import Guess, guesses_among
 
 NOTHING_MISSING = "the recording is complete (assumed)"
 NOTHING_ELSE_MISSING = "the recording is otherwise complete (assumed)"
@@ -111,6 +111,13 @@ def reword(sentence: str) -> str:
     return substitute(sentence, PATTERNS)
 
 
+def reword_alone(assumption: str) -> str:
+    """Returns one assumption in plain words, for a list that has them all."""
+    if isinstance(assumption, Guess) and "drafted" in assumption.facts:
+        return f"{reword_choice(assumption.chosen)} (guessed)"
+    return reword(assumption)
+
+
 def substitute(sentence: str, patterns: Mapping[str, str]) -> str:
     """Rewrites a sentence by the first pattern that matches all of it, if there is one."""
     for pattern, template in patterns.items():
@@ -161,7 +168,7 @@ def describe_columns(choices: Iterable[str]) -> str:
     if not roles:
         return ""
 
-    phrases = []
+    phrases: list[str] = []
     for column, own in roles.items():
         verb = "" if phrases else " is"
         phrases.append(f"{column}{verb} {listed(list(dict.fromkeys(own)))}")
@@ -170,11 +177,11 @@ def describe_columns(choices: Iterable[str]) -> str:
 
 def reword_choice(chosen: str) -> str:
     """Returns what a guess has chosen in plain words, as a clause."""
-    if match := re.fullmatch(r"([\w.]+) is (`[^`]*`)", chosen):
-        field, column = match.groups()
+    if match := re.fullmatch(r"([\w.]+) is (`[^`]*`)( in \w+)?", chosen):
+        field, column, unit = match.groups("")
         if column == FROM_WORDS:
             return f"each row's words show the {_name_field(field)}"
-        return f"{column} is the {_name_field(field)}"
+        return f"{column} is the {_name_field(field)}{unit}"
     return reword(chosen)
 
 

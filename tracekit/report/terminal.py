@@ -303,8 +303,7 @@ def _unknown_blocks(
         return []
     from tracekit.report.undecided import unknown_blocks
 
-    templates = [use.line for account in result.trace.accounts for use in account.templates]
-    return unknown_blocks(checks, style, width, templates, verbose=verbose, brief=brief)
+    return unknown_blocks(checks, result, style, width, verbose=verbose, brief=brief)
 
 
 def _waterfalls(result: RunResult, width: int, style: Style) -> list[str]:

@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
+from tracekit.analysis.result import RunResult
 from tracekit.analysis.verdicts.doubts import SUSPECTED, fork_of
 from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import Style, clean, count, listed, wrapped
@@ -25,33 +26,43 @@ SKIPPED_ROWS = re.compile(r"(?P<number>\S+) rows? or fields? \w+ skipped \(first
 
 def unknown_blocks(
     checks: Sequence[CheckResult],
+    result: RunResult,
     style: Style,
     width: int,
-    templates: Sequence[str] = (),
     *,
     verbose: bool = False,
     brief: bool = False,
 ) -> list[str]:
     """One block for each group of checks that share a family, a reason or a piece of advice.
 
-    templates: the ``--line`` options that read the log.
     verbose: give every reason and step as the JSON result has it.
-    brief: give only the reasons of each group's first check.
+    brief: give the reasons of only one check of each group.
     """
     blocks = []
     for group in _group_related(checks):
-        steps = next_steps(group, templates)
+        steps = next_steps(group, _templates_of(result))
         if verbose:
             steps = merge_steps(check.tried for check in group) or steps
             reasons = _list_reasons(group, group, width, names_all=True)
         else:
-            shown = [_in_plain_words(check) for check in group[: 1 if brief else None]]
+            most_telling = next((check for check in group if check.suspected), group[0])
+            shown = list(map(_in_plain_words, [most_telling] if brief else group))
             reasons = _list_reasons(shown, group, width, names_all=False)
         lines = [_heading(group, style), *reasons]
         for step in steps:
             lines += _hang(TRY, wrap_commands(clean(step), width - len(TRY)))
         blocks.append("\n".join(lines))
     return blocks
+
+
+def steps_for_all(checks: Sequence[CheckResult], result: RunResult) -> list[str]:
+    """The steps that `unknown_blocks` spreads over its blocks."""
+    templates = _templates_of(result)
+    return [step for group in _group_related(checks) for step in next_steps(group, templates)]
+
+
+def _templates_of(result: RunResult) -> list[str]:
+    return [use.line for account in result.trace.accounts for use in account.templates]
 
 
 def _group_related(checks: Sequence[CheckResult]) -> list[list[CheckResult]]:
@@ -99,7 +110,7 @@ def _list_reasons(
 
     names_all: also name the checks if a reason is that of the whole group.
     """
-    lines = []
+    lines: list[str] = []
     common_prefix = f"{_title(group)}."
     for names, reasons in _group_reasons(shown).items():
         indent = "  "

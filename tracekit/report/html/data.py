@@ -61,6 +61,7 @@ from tracekit.report.html.stall import StallArticle
 from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
+from tracekit.report.plain_words import reword
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.origins.runner_tests import name_with_verdict
 from tracekit.trace.provenance.guesses import guesses_among
@@ -394,7 +395,8 @@ class Report:
     @property
     def read(self) -> list[str]:
         """What became of the input, worded as in the terminal."""
-        return [*describe_accounts(self.summary.accounts, verbose=True), *self.result.notes]
+        lines = describe_accounts(self.summary.accounts, verbose=True)
+        return [*map(reword, lines), *self.result.notes]
 
     @cached_property
     def read_in_short(self) -> list[str]:

@@ -15,6 +15,7 @@ from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, IMPLIES, RELATED, implied
 from tracekit.report.headline import BACKGROUND, name_raft, what_holds
 from tracekit.report.html.article import Article
+from tracekit.report.undecided import steps_for_all
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.accounts import DRAFTED
 
@@ -116,9 +117,10 @@ def advise(result: RunResult, unknown: Sequence[Article]) -> Advice | None:
     if result.verdict is not Verdict.UNKNOWN:
         return None
     accounts = result.trace.accounts
-    steps = [step for article in unknown for step in article.check.tried]
-    drafts = [account for account in accounts if account.reader == DRAFTED]
-    if drafts and not any("--line" in step for step in steps):
+    steps = steps_for_all([article.check for article in unknown], result)
+    is_drafted = any(account.reader == DRAFTED for account in accounts)
+    needs_lines = result.trace.is_drafted_prose or (is_drafted and not steps)
+    if needs_lines and not any("--line" in step for step in steps):
         steps.append(DESCRIBE_LINES)
     reasons = []
     if unknown:

@@ -31,6 +31,9 @@ from tracekit.report.html.lines_privacy import validate_choice
 from tracekit.report.html.packing import visible
 from tracekit.report.html.scripts import STYLE, page_script, page_style, static
 from tracekit.report.measurements import extent
+from tracekit.report.next_steps import next_steps
+from tracekit.report.plain_words import reword_alone
+from tracekit.results import CheckResult, Verdict
 from tracekit.trace.files.output import unwritable, write_whole
 
 if TYPE_CHECKING:
@@ -211,6 +214,8 @@ def load_template(name: str) -> jinja2.Template:
         "fact": _format_fact,
         "heading": _heading,
         "without_finding": _without_finding,
+        "in_plain_words": reword_alone,
+        "what_to_try": _what_to_try,
         "extent": extent,
         "sentence": as_sentence,
     }
@@ -252,6 +257,10 @@ def _format_fact(value: Any, name: str = "") -> str:
 def _without_finding(reason: str) -> str:
     """A reason without the suspected violation it quotes, which the article's heading shows."""
     return str(facts_of(reason).get("caveat", reason))
+
+
+def _what_to_try(check: CheckResult) -> Sequence[str]:
+    return next_steps([check]) if check.verdict is Verdict.UNKNOWN else check.tried
 
 
 def _heading(name: str) -> str:
