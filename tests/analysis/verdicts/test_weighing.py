@@ -143,7 +143,8 @@ def test_a_line_that_was_not_understood_blocks_the_checks_that_could_read_it(fie
     )
     result = tracekit.analyze(replace(leaders(1, 2), accounts=(account,)), check=SAFETY)
     assert result.verdict == verdict
-    assert ("api.log:3: LEAD S0 in T2" in " ".join(str(result).split())) == bool(fields)
+    words = " ".join(str(result).replace(": ", " ").split())
+    assert words.count("api.log:3 LEAD S0 in T2") == len(fields)
 
 
 def test_complete_is_suggested_only_where_it_settles_the_verdict():
