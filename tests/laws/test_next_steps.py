@@ -136,6 +136,7 @@ def test_every_check_has_a_step_for_every_kind_of_reason(code):
         ("no read succeeded; read once more later", ("no read succeeded", "read once more later")),
         ("n1 is late. Check its clock.", ("n1 is late.", "check its clock")),
         ("it is not known (record x), so no", ("it is not known, so no", "record x")),
+        ('ann read "a; log in" too early', ('ann read "a; log in" too early', "")),
         ("the log is not recorded (raft.term)", ("the log is not recorded (raft.term)", "")),
     ],
 )

@@ -1,10 +1,8 @@
-"""Says what to do about checks that are UNKNOWN. There is always a step, from the first source
-that has one:
+"""Says what to do about checks that are UNKNOWN. There is always a step:
 
-1. The check's own advice. If it is the choice between two readings of a guess, each is given with
-   its condition, and with the verdict that it led to.
-2. An instruction inside the reason, which moves from there to the steps.
-3. What usually helps with that kind of reason and that family of checks.
+- An instruction inside a reason moves from there to the steps.
+- The check's own advice follows. `forks.py` words the choice between two readings of a guess.
+- If there is neither, the step is what usually helps with that kind of reason and that check.
 """
 
 from __future__ import annotations
@@ -12,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 
-from tracekit.analysis.verdicts.doubts import fork_of
+from tracekit.analysis.verdicts.doubts import SUSPECTED, fork_of
 from tracekit.base.statements import Why, code_of
 from tracekit.report.forks import offer_readings
 from tracekit.results import CheckResult
@@ -72,13 +70,14 @@ def split_instruction(reason: str) -> tuple[str, str]:
 
     ``no read succeeded; read once more`` is such a reason.
     """
-    quotes_the_log = code_of(reason) is Why.INPUT_SKIPPED or fork_of(reason)
-    if quotes_the_log:
-        return reason, ""
+    if code_of(reason) is Why.INPUT_SKIPPED or fork_of(reason) or reason.startswith(SUSPECTED):
+        return reason, ""  # These quote the log, which may say anything.
     if match := re.search(MISSPELLED, reason):
         return reason, f"replace {match['typed']} with {match['meant']}"
     for pattern in INSTRUCTIONS:
-        if match := re.search(pattern, reason):
+        match = re.search(pattern, reason)
+        is_in_value = match is not None and reason.count('"', 0, match.start()) % 2 == 1
+        if match and not is_in_value:
             step = match["step"]
             full_stop = "." if match[0].startswith(".") else ""
             rest = reason[: match.start()] + full_stop + reason[match.end() :]

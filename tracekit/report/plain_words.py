@@ -134,9 +134,9 @@ def reword_assumptions(shown: Sequence[str], *, has_own_index: bool) -> list[str
     drafted = [guess for guess in guesses_among(shown) if "drafted" in guess.facts]
     plain = {one: reword(one) for one in shown if one not in drafted}
 
-    if END_UNMARKED in plain and (said := plain.keys() & {NOTHING_MISSING, NOTHING_ELSE_MISSING}):
-        (complete,) = said
-        plain[complete] += ", even at the end (confirm with --complete)"
+    completeness = [one for one in plain if one in (NOTHING_MISSING, NOTHING_ELSE_MISSING)]
+    if completeness and END_UNMARKED in plain:
+        plain[completeness[0]] += ", even at the end (confirm with --complete)"
         del plain[END_UNMARKED]
 
     sentences = list(plain.values())
@@ -189,8 +189,6 @@ def _name_field(field: str) -> str:
     if field in FIELDS:
         return FIELDS[field]
     domain, _, name = field.rpartition(".")
-    return (
-        f"{domain}'s {name}"
-        if domain in ("snapshot", "lock", "replica")
-        else name.replace("_", " ")
-    )
+    if domain in ("snapshot", "lock", "replica"):
+        return f"{domain}'s {name}"
+    return name.replace("_", " ")

@@ -21,7 +21,10 @@ MAY_BELONG = ", which may belong to "
 """Each family reports the same skipped rows, and adds its own subject after these words."""
 GUESS = re.compile(r"The verdict depends on a guess: .+?\.(?= If )")
 TRY = "  try: "
-SKIPPED_ROWS = re.compile(r"(?P<number>\S+) rows? or fields? \w+ skipped \(first: (?P<place>\S+), ")
+SKIPPED_ROWS = re.compile(
+    r"(?P<number>\S+) (?:rows? or fields? \w+ skipped|lines? \w+ not understood) "
+    r"\(first: (?P<place>[^\s,)]+)"
+)
 
 
 def unknown_blocks(

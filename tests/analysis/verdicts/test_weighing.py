@@ -143,7 +143,7 @@ def test_a_line_that_was_not_understood_blocks_the_checks_that_could_read_it(fie
     )
     result = tracekit.analyze(replace(leaders(1, 2), accounts=(account,)), check=SAFETY)
     assert result.verdict == verdict
-    words = " ".join(str(result).replace(": ", " ").split())
+    words = " ".join(str(result).split()).replace(": ", " ")
     assert words.count("api.log:3 LEAD S0 in T2") == len(fields)
 
 
