@@ -145,7 +145,7 @@ def test_every_way_of_reading_tells_suspicions_from_violations(name, monkeypatch
 def test_no_way_of_reading_a_drafted_case_gives_another_verdict(case, monkeypatch):
     log = case["folder"] / case["run"][0]
     code, output = command("analyze", str(log), "-v")
-    if "as drafted" in output:
+    if "as guessed" in output:
         codes = exit_codes_by_way(log, monkeypatch)
         assert set(codes.values()) <= {code, 3}, codes
 

@@ -133,7 +133,7 @@ def test_a_container_that_the_mapping_cannot_read_blocks_a_pass() -> None:
         }
     )
     code, output = run("analyze run.log --from m.toml")
-    assert code == 3 and "may matter: run.log:5" in output
+    assert code == 3 and "such as run.log:5: " in output
 
 
 @pytest.mark.slow

@@ -101,9 +101,13 @@ def test_only_the_certain_violation_is_shown_even_after_converting():
 @pytest.mark.parametrize("word", ["NotLeader", "moved to [n2], sorry", "it's $gone; => x", "-1"])
 def test_the_advice_states_each_reading(word):
     log = overwrite("OK", word, "red")
-    (line,) = shlex.split(re.search("try: --line (.*?), if", analyze(log, PUT, GET)[1])[1])
-    assert verdict(log, PUT, GET, line) == HOLDS
-    assert verdict(log, PUT, GET, line.replace("info_if", "ok_if")) == VIOLATED
+    step = (
+        r"try: --line (.*) if their outcome is unknown \(HOLDS\); --line (.*) if not \(VIOLATED\)"
+    )
+    offers = re.search(step, analyze(log, PUT, GET)[1]).groups()
+    (unknown,), (confirmed,) = map(shlex.split, offers)
+    assert verdict(log, PUT, GET, unknown) == HOLDS
+    assert verdict(log, PUT, GET, confirmed) == VIOLATED
 
 
 @pytest.mark.slow

@@ -92,7 +92,7 @@ def test_the_statements_of_transactions_are_read_both_ways():
     bounds = ("{process} begin => txn-begin", "{process} commit => txn-commit")
     code, output = analyze(log, PUT, GET, *bounds)
     assert code == UNKNOWN
-    assert "rename `status` to `detail`" in output
+    assert "replace {status} with {detail}" in output
 
 
 @pytest.mark.sweep(quick=1)

@@ -36,7 +36,7 @@ def test_each_choice_is_a_guess_until_the_draft_is_confirmed() -> None:
         guess.chosen for guess in guesses_among(tracekit.analyze("log", format="log.toml").rests_on)
     ]
     assert {"process is `client`", "duration is `took_ms` in ms"} <= set(chosen)
-    assert "log as drafted" in run("analyze log --from log.toml")
+    assert "log as guessed" in run("analyze log --from log.toml")
     Path("log.toml").write_text(Path("log.toml").read_text().replace("drafted = true", ""))
     assert "drafted" not in run("analyze log --from log.toml")
 
@@ -59,7 +59,7 @@ def test_a_log_of_chatter_alone_does_not_stop_a_run() -> None:
     )
     assert "exit 0" in infer(CALLS, [row(ts=iso(1), msg="started")], options="--join")
     other = [row(ts=iso(30), who="b", verb="get", k="x", v=1)]
-    assert "s1.log as drafted: 1 line" in infer(CALLS, other, options="--join -v")
+    assert "s1.log as guessed: 1 line" in infer(CALLS, other, options="--join -v")
 
 
 @pytest.mark.slow

@@ -595,7 +595,7 @@ def test_an_unknown_file_gets_a_suggested_next_step(tmp_path: Path) -> None:
     named = " ".join(
         CliRunner().invoke(tracekit_command, ["analyze", str(tmp_path / "api.log")]).output.split()
     )
-    assert "api.log as drafted: all 4 lines" in named and "--infer > api.toml" in named
+    assert "api.log as guessed: all 4 lines" in named and "--infer > api.toml" in named
 
 
 def test_the_draft_shows_events_and_what_it_does_not_understand(tmp_path: Path) -> None:
