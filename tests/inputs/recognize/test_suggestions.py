@@ -158,7 +158,9 @@ def test_infer_lists_every_shape_for_editing(tmp_path):
 def test_only_the_start_of_a_large_log_is_surveyed(tmp_path, monkeypatch):
     monkeypatch.setattr(unknown_logs, "MAX_BYTES", len(LOG) + 20)
     (tmp_path / "a.log").write_text(LOG * 100)
-    assert LogShapes([tmp_path / "a.log"]).summary.startswith("2 shapes in the first 3 lines")
+    assert LogShapes([tmp_path / "a.log"]).summary.startswith(
+        "2 kinds of line in the first 3 lines"
+    )
 
 
 def test_a_skipped_file_is_not_surveyed(tmp_path, monkeypatch):

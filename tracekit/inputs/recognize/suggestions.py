@@ -129,7 +129,7 @@ class LogShapes:
         if not self.is_whole:
             lines = f"the first {lines}"
         return (
-            f"{count(len(self.shapes), 'shape')} in {lines} of "
+            f"{count(len(self.shapes), 'kind')} of line in {lines} of "
             f"{_list_some([str(log) for log in self.logs])}"
         )
 
