@@ -54,6 +54,9 @@ def assert_nothing_is_gained(arguments, folder, capsys):
     code, original = run([*reading, *checking], capsys)
     if "checks" not in original or "--join" in arguments:  # `convert` makes one run of its inputs.
         code, original = run([*reading, *checking, "--join"], capsys)
+    earned = verdicts_of(original)
+    if "--per" in checking:  # It reads a log as plain lines, while `convert` drafts a mapping.
+        earned |= verdicts_of(run([*reading, "--no-config", "--join"], capsys)[1])
     codes = set()
     for suffix in FORMATS:
         path = folder / f"converted.{suffix}"
@@ -63,7 +66,7 @@ def assert_nothing_is_gained(arguments, folder, capsys):
             return
         new_code, converted = run([path, *checking], capsys)
         assert new_code in (code, UNKNOWN), suffix
-        assert verdicts_of(converted) <= verdicts_of(original), suffix
+        assert verdicts_of(converted) <= earned, suffix
         codes.add(new_code)
     assert len(codes) == 1, "the three formats differ"
 

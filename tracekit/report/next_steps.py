@@ -34,6 +34,7 @@ TO_LOG = {
     "raft.commit-quorum": "every entry that each server stores, and pass all servers' logs",
     "raft.leader-quorum": "every vote where it is granted, with the candidate and the term",
     "raft.snapshot-safety": "each server's commit index before it takes a snapshot",
+    "rule": "the id in the lines of every step, or choose a --per that finds it",
     "smr": "every command that each replica applies, with its index",
     "snapshot": "every recorded state, marker and message, on every process",
     **dict.fromkeys(("consistency", "session", "theory"), CALLS),

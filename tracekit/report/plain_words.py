@@ -57,6 +57,7 @@ PATTERNS = {
     ),
     r"voters: all (?P<n>\d+) processes .*": r"the \g<n> recorded servers are the whole cluster",
     r"order: vector clocks (?P<counts>.*)": r"vector clocks give the order \g<counts>",
+    r"model: (?P<model>.*) \(inferred\)": r"the model is \g<model> (see --model)",
     r"model: (?P<model>.*) \(asked for\)": r"the model is \g<model>, as you asked",
     r"(?P<start>.* sets .*)the meaning of (?P<n>\S+) kind(?P<s>s?) of line(?P<end>.*)": (
         r"\g<start>\g<n> template\g<s>\g<end>"
