@@ -58,7 +58,10 @@ STEPS: Mapping[str, str] = {
 """For the other kinds of reason, the step is to log more."""
 
 LOST_LINES = r"the log has lost|\(gaps in seq\)"
-_VERB = r"(?:check|choose|declare|describe|give|log|pass|raise|read once more|record|write) "
+_VERB = (
+    r"(?:if [^,.;]*, )?"
+    r"(?:add|check|choose|declare|describe|give|log|pass|raise|read once more|record|write) "
+)
 INSTRUCTIONS = (
     rf"(?i)[;.] (?P<step>{_VERB}.*?)\.?$",
     rf" \((?P<step>{_VERB}[^()]*)\)",

@@ -121,7 +121,7 @@ def _list_reasons(
         if len(group) > 1 and (names_all or not is_for_all):
             heading = ", ".join(name.removeprefix(common_prefix) for name in names)
             if len(shown) < len(group):
-                heading += f" (-v shows the other {count(len(group) - len(shown), 'rule')})"
+                heading += f" (-v shows {count(len(group) - len(shown), 'more rule')})"
             lines += [""] if len(shown) > 1 else []
             lines += [indent + line for line in wrapped(clean(heading), width - 2)]
             indent = "    "

@@ -77,7 +77,8 @@ def test_a_missing_file_blocks_a_pass_and_may_explain_a_read() -> None:
     for read in (2, 7):
         pieces("app.log.3 app.log.1 app.log", read)
         code, output = run("analyze . --from m.toml")
-        assert code == 3 and "app.log.2 this file of the rotated log is missing" in output
+        assert code == 3 and "app.log.2: this file of the rotated log is missing" in output
+        assert "try: add the logs that are missing" in output
 
 
 @pytest.mark.slow

@@ -77,8 +77,8 @@ class Writer:
 
         # An *echo* is a server's line about a client's call, which would count as a second call.
         # Echoes are left out only if the other rows are calls that can be checked.
-        if echo := echoes.in_rows(log):
-            is_echo, pattern = echo
+        if echo_rows := echoes.in_rows(log):
+            is_echo, pattern = echo_rows
             self.parts = Parts(log.select(~is_echo), layout, about)
             if self.parts.main.subject.is_calls and self.parts.main.can_decide:
                 self.echo_patterns = [pattern]
