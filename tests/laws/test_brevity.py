@@ -71,6 +71,9 @@ def test_nothing_is_said_twice_and_verbose_leaves_nothing_out(
         entries = re.findall(r"(?m)^ +(?:why|try): .*(?:\n {7,}\S.*)*", section)
         assert len(set(map(unwrap, entries))) == len(entries)
 
+    steps = re.findall(r"(?m)^  try: .*(?:\n {7}\S.*)*", default)
+    assert [step for step in steps if step not in verbose] == []
+
     document = json.loads(stored.read_text("utf-8")) if stored.exists() else {"runs": []}
     facts = [fact for run in document.get("runs", [document]) for fact in list_facts(run)]
     shown = unwrap(verbose)
@@ -85,7 +88,11 @@ def list_facts(run: dict[str, Any]) -> list[str]:
     for check in run["checks"]:
         facts.append(check["check"])
         if check["required"] and check["verdict"] == "unknown":
-            facts += check["tried"]
+            if any("depends on a guess" in reason for reason in check["reasons"]):
+                # The two readings become one step in other words, but with the same options.
+                facts += re.findall(r"(?<!convert )--[a-z-]+", " ".join(check["tried"]))
+            else:
+                facts += check["tried"]
             # Reasons that several checks share in part are split at these words.
             for reason in check["reasons"]:
                 facts += re.split(r"\. (?:But|If) |, which may (?:belong to|explain it\.)", reason)

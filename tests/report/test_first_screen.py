@@ -19,6 +19,7 @@ from tracekit.cli.main import main
 from tracekit.report import html
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.data import Report
+from tracekit.report.plain_words import reword_alone
 from tracekit.trace.run import Run
 
 SAMPLE_OF = {
@@ -201,7 +202,8 @@ def test_every_check_and_assumption_is_listed_and_instructions_are_in_the_help(t
 
     tab.page.locator(".pointer a:visible").click()
     tab.drawn("analysis")
-    assert all(one in tab.text(".analysis") for one in (*result.rests_on, *result.not_checked))
+    listed = (*map(reword_alone, result.rests_on), *result.not_checked)
+    assert all(one.replace("`", "") in tab.text(".analysis") for one in listed)
     links = tab.page.locator("a[data-check]").evaluate_all("all => all.map(a => a.dataset.check)")
     assert {check.check for check in result.checks} <= set(links)
     tab.page.locator(".checks a:has(.holds)").first.click()

@@ -19,6 +19,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.report.html import render_report, write_report
+from tracekit.report.plain_words import reword_alone
 from tracekit.report.times import Times
 from tracekit.trace.schema import Kind
 
@@ -68,7 +69,7 @@ def test_without_scripts_everything_found_can_be_read(browser: Any, files: dict[
                 assert step.text in shown
                 assert step.event in shown
     for assumed in result.rests_on:
-        assert assumed in shown
+        assert reword_alone(assumed).replace("`", "") in shown
 
 
 @pytest.mark.slow

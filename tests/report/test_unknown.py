@@ -41,7 +41,8 @@ def test_the_first_screen_has_every_step_that_the_terminal_suggests(
     tab: Tab, tmp_path: Path, capsys: pytest.CaptureFixture[str], log: str
 ) -> None:
     analyze_unknown(CASES / log, tmp_path / "page.html")
-    steps = re.findall(r"(?:try|explain): (.*?)(?:    |\n)", capsys.readouterr().out)
+    output = re.sub(r"\n {7}(?=\S)", " ", capsys.readouterr().out)
+    steps = re.findall(r"(?:try|explain): (.*?)(?:    |\n)", output)
     shown = read_first_screen(tab, tmp_path / "page.html")
     assert len(steps) >= 2
     assert [step for step in steps if step not in shown] == []

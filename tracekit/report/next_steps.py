@@ -94,7 +94,7 @@ def next_steps(checks: Sequence[CheckResult], templates: Sequence[str] = ()) -> 
 
     templates: the ``--line`` options that read the log.
     """
-    steps = merge_steps(check.tried for check in checks)
+    steps = _merge_steps(check.tried for check in checks)
     reasons = [reason for check in checks for reason in check.reasons]
     offered: set[str] = set()
     for fork in filter(None, map(fork_of, reasons)):
@@ -121,7 +121,7 @@ def _usual_step(check: CheckResult) -> str:
     return f"log what the check needs ({EXPLAIN}{check.check})"
 
 
-def merge_steps(advice: Iterable[Sequence[str]]) -> list[str]:
+def _merge_steps(advice: Iterable[Sequence[str]]) -> list[str]:
     """Lists each step once, before those that follow it in its own check's advice."""
     merged: list[str] = []
     for steps in advice:

@@ -13,7 +13,7 @@ from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import Style, clean, count, listed, wrapped
 from tracekit.report.finding import LABEL, wrap_commands
 from tracekit.report.measurements import NOTHING_EXAMINED, extent
-from tracekit.report.next_steps import merge_steps, next_steps, split_instruction
+from tracekit.report.next_steps import EXPLAIN, next_steps, split_instruction
 from tracekit.report.plain_words import reword_choice
 from tracekit.results import CheckResult, Verdict
 
@@ -38,21 +38,21 @@ def unknown_blocks(
 ) -> list[str]:
     """One block for each group of checks that share a family, a reason or a piece of advice.
 
-    verbose: give every reason and step as the JSON result has it.
+    verbose: give every reason as the JSON result has it, and point to the manual.
     brief: give the reasons of only one check of each group.
     """
     blocks = []
     for group in _group_related(checks):
         steps = next_steps(group, _templates_of(result))
         if verbose:
-            steps = merge_steps(check.tried for check in group) or steps
+            steps += [step for check in group for step in check.tried if step.startswith(EXPLAIN)]
             reasons = _list_reasons(group, group, width, names_all=True)
         else:
             most_telling = next((check for check in group if check.suspected), group[0])
             shown = list(map(_in_plain_words, [most_telling] if brief else group))
             reasons = _list_reasons(shown, group, width, names_all=False)
         lines = [_heading(group, style), *reasons]
-        for step in steps:
+        for step in dict.fromkeys(steps):
             lines += _hang(TRY, wrap_commands(clean(step), width - len(TRY)))
         blocks.append("\n".join(lines))
     return blocks

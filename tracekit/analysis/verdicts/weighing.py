@@ -370,7 +370,7 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
         )
 
     account = next(account for account in trace.accounts if first in account.shapes)
-    if account.unit == "file":
+    if account.unit in ("file", "folder"):
         return Doubt(result, reason, ("add the logs that are missing, or record the run again",))
     if account.is_described:
         # A template for a part of a described line would also hide the whole lines after it.

@@ -125,7 +125,7 @@ def withhold_examples(
         shapes = [
             shape
             if shape.fields and shows_relevant
-            else replace(shape, example=WITHHELD, dismiss="")
+            else replace(shape, example=WITHHELD, quote="", dismiss="")
             for shape in account.shapes
         ]
         templates = [
