@@ -35,9 +35,8 @@ SENTENCES = {
     "real time: file order (assumed to come from one recorder)": CALLS_BY_LINES,
     "lock order: happens-before only": "only messages show the order of grants and releases",
     "order: message ids": "messages are matched by their ids",
-    "causality: session order and reads-from": (
-        "a call depends on its client's earlier calls and on the writes that it read"
-    ),
+    "causality: session order and reads-from": "causality follows each client's order and reads",
+    "real time: the simulator's clock": "times are the simulator's",
     "channels: those that carried a message (assumed)": "every channel carried a recorded message",
     "one lock (assumed: lock.name is not recorded)": "there is one lock, since none is named",
     "voters: all 1 processes that run Raft (assumed)": "the one server is the whole cluster",
@@ -58,6 +57,7 @@ PATTERNS = {
     r"voters: all (?P<n>\d+) processes .*": r"the \g<n> recorded servers are the whole cluster",
     r"order: vector clocks (?P<counts>.*)": r"vector clocks give the order \g<counts>",
     r"model: (?P<model>.*) \(inferred\)": r"the model is \g<model> (see --model)",
+    r"model: (?P<model>.*) \(declared\)": r"the model is \g<model>",
     r"model: (?P<model>.*) \(asked for\)": r"the model is \g<model>, as you asked",
     r"(?P<start>.* sets .*)the meaning of (?P<n>\S+) kind(?P<s>s?) of line(?P<end>.*)": (
         r"\g<start>\g<n> template\g<s>\g<end>"
