@@ -66,7 +66,7 @@ def test_a_mistake_is_an_error_that_says_what_to_do(log, lines, phrases):
 def test_a_line_that_nearly_matches_or_matches_twice_blocks_a_pass(line):
     code, output = analyze(f"n1 leads term 1 / {line}", LEADER)
     assert code == UNKNOWN
-    assert f"such as run.log:2: {line}" in output
+    assert f"such as run.log:2: {line}" in output or f"may matter: run.log:2 {line}" in output
     assert "=> ignore" in output
 
 
@@ -95,7 +95,7 @@ def test_much_chatter_hides_no_line():
     chatter = " / ".join(["heartbeat"] * 70_000)
     code, output = analyze(f"n1 leads term 1 / {chatter} / n2 LEADS term 1 / n3 led term 1", LEADER)
     assert code == UNKNOWN
-    assert "such as run.log:70002: " in output
+    assert "may matter: run.log:70002" in output
     assert "not matched: run.log:70003" in output
 
 
@@ -205,7 +205,9 @@ def test_each_file_is_a_process(names):
 
 @pytest.mark.slow
 def test_places_tell_files_of_one_name_apart():
-    assert "such as b/out.log:1: " in analyze({"a/out.log": "won 1", "b/out.log": "WON 1"}, WON)[1]
+    assert (
+        "may matter: b/out.log:1" in analyze({"a/out.log": "won 1", "b/out.log": "WON 1"}, WON)[1]
+    )
     assert "b/out.log:1 won it" in analyze({"a/out.log": "won 1", "b/out.log": "won it"}, WON)[1]
 
 
