@@ -121,6 +121,15 @@ def test_lengthening_a_value_also_removes_the_wildcard_that_would_cut_it(analyze
     assert analyze(case, arguments=followed)[0] == 1
 
 
+@pytest.mark.parametrize("ending", [" ... in {}", " ... {}ms"])
+def test_a_wildcard_after_a_longer_placeholder_does_not_hide_a_violation(ending, analyze):
+    case = case_named("command-cut-to-its-first-word")
+    line = f"{{process}} applies {{index}} {{command...}}{ending} => apply"
+    code, output = analyze(case, arguments=["apply.log", "--line", line])
+    assert code == 3
+    assert "delete the ... after {command...} " in paragraphs(output, "try:")[0]
+
+
 @pytest.mark.parametrize("code", Why)
 def test_every_check_has_a_step_for_every_kind_of_reason(code):
     for name in checks():

@@ -120,8 +120,11 @@ def _about_cut_value(fork: Fork, name: str, templates: Sequence[str]) -> Fork:
     lengthen = f"replace {placeholder} with {{{name}...}}"
     if fork.reading != TO_THE_END:
         lengthen += " and the text that follows the value"
+    # A `...` after the placeholder would still take the other words.
     if any(f"{placeholder} ..." in line for line in templates):
-        lengthen += ", and delete the ... after it"  # It would still take the other words.
+        lengthen += ", and delete the ... after it"
+    elif any(f"{{{name}...}} ..." in line for line in templates):
+        lengthen = f"delete the ... after {{{name}...}}"
 
     _, has_example, example = fork.evidence.partition(", as in ")
     return fork._replace(

@@ -174,7 +174,8 @@ class Tails:
         name = slot.placeholder
         if not slot.is_open:
             return pa.repeat("", len(chosen))
-        if not line.template.partition(f"{{{name}}}")[2].strip(". "):
+        following = re.split(_open_end(name), line.template, maxsplit=1)[-1]
+        if not following.strip(". "):
             return some.behind.take(chosen).cast(pa.string())
         longer = replace(line, template=re.sub(_open_end(name), f"{{{name}...}}", line.template))
         texts = self.log.texts.take(some.rows[chosen])
@@ -184,8 +185,13 @@ class Tails:
 
 
 def _open_end(name: str) -> str:
-    """Returns an expression for a placeholder that ends its template, or precedes ``...``."""
-    return re.escape(f"{{{name}}}") + r"(?:\s*\.\.\.|$)"
+    """Returns an expression for a placeholder that ends its template, or precedes ``...``.
+
+    Inside a template, even ``{name...}`` leaves all but its first word to such a ``...``.
+    """
+    word = re.escape(f"{{{name}}}")
+    words = re.escape(f"{{{name}...}}")
+    return rf"{word}(?:\s*\.\.\.|$)|{words}\s*\.\.\.(?![.\s]*$)"
 
 
 def _find_repeating(batch: Batch, chosen: Int64) -> Bool:
