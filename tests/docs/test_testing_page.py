@@ -23,7 +23,7 @@ SMALLER = {
     "reverse --seeds 1": "reverse --logs 4",
     "planted --seeds 20": "planted --seeds 1",
     "sweep all": "sweep abd",
-    "compare 2c1712e0": "compare HEAD HEAD --only tests/released/stored",
+    "compare e842680a": "compare HEAD HEAD --only tests/released/stored",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",
     "/tmp/broken": "/tmp/broken --only etcd-leader-killed",
     "matrix > docs/reference/mutants.md": "matrix lai-yang --seeds 2 --operations 100 > mutants.md",

@@ -25,7 +25,7 @@ RELEASES = {
     path.stem.removeprefix("surface-"): json.loads(path.read_text())
     for path in HERE.glob("surface-*.json")
 }
-LATEST = RELEASES["2c1712e0"]
+LATEST = RELEASES["e842680a"]
 REORDERED = {"6eb85e2": ["python tracekit:CheckResult", "python tracekit:Run"]}
 VIOLATIONS = dict(
     ChainMap(*(json.loads(path.read_text()) for path in sorted(HERE.glob("violations-*.json"))))
