@@ -32,6 +32,7 @@ from tracekit.report.html.charts import messages
 from tracekit.report.html.page import render_report
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 
 HIDDEN = "\x7f\x9b\u202e\u2066"
@@ -219,7 +220,7 @@ class TestOutputs:
     def test_a_private_file_with_a_long_name_stays_private(self, tmp_path: Path) -> None:
         path = tmp_path / ("x" * 255)
         path.touch(0o600)
-        write_whole(path, lambda file: file.write(b"new"))
+        write_whole(path, lambda file: file.write(b"new"), kinds.REPORT)
         assert (path.read_text(), path.stat().st_mode & 0o777) == ("new", 0o600)
 
     def test_a_recorder_closed_right_after_a_full_disk(self, tmp_path: Path) -> None:

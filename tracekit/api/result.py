@@ -138,7 +138,7 @@ class Result(RunResult):
     def write_html(self, path: str | os.PathLike[str], *, lines: str = "used") -> None:
         """Writes the interactive report, one file that needs no network.
 
-        Raises TracekitError TK109 if it cannot.
+        Raises TracekitError TK109 if it cannot, and TK305 if the file exists and is not HTML.
 
         lines: which original lines to list, as with ``--report-lines``: ``used``, ``all`` or
             ``none``.

@@ -14,6 +14,8 @@ from tracekit.analysis.whole import analyze
 from tracekit.api import names
 from tracekit.errors import TracekitError, nearest
 from tracekit.protocols import MAX_NODES, Protocol, Simulation, find_protocol, parse_faults
+from tracekit.trace.files import kinds
+from tracekit.trace.files.output import require_replaceable
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
 
@@ -63,6 +65,8 @@ def simulate(
     if output is not None and not os.fspath(output).endswith(".parquet"):
         want = "a name that ends in .parquet"
         raise TracekitError("TK411", "simulate can only write Parquet", at="output=", want=want)
+    if output is not None:
+        require_replaceable(output, kinds.PARQUET)
 
     simulation = Simulation(
         nodes=chosen.default_nodes if nodes is None else _integer(nodes, "nodes=", 1, MAX_NODES),

@@ -470,10 +470,10 @@ def command(
     if state:
         raise TracekitError("TK346", "--state requires --follow", at="--state", help="add --follow")
     sources = find_files(traces)
-    delivery.validate(sources.on_disk, config, report=report)
+    html = Report(report, round(report_size * 1e6), assets, report_lines) if report else None
+    delivery.validate(sources.on_disk, config, report=html)
     avoid_pandas_import()
     resources = Resources(max_memory, engine, scratch, horizon)
-    html = Report(report, round(report_size * 1e6), assets, report_lines) if report else None
     return check_files(traces, sources, config, resources, delivery, html)
 
 

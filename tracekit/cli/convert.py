@@ -105,6 +105,7 @@ def command(
     from tracekit.base.statements import facts_of
     from tracekit.base.words import clean, count
     from tracekit.trace.damage.repetitions import declare_repeats
+    from tracekit.trace.files.output import require_replaceable
 
     if infer:
         _print_draft(sources)
@@ -124,6 +125,7 @@ def command(
             help="checking only part of a run can report false violations",
         )
 
+    require_replaceable(output, export.kind, "--output")
     trace = read_one(sources, with_lines(from_, lines), output, order)
     if repeats:
         trace = declare_repeats(trace, repeats)

@@ -14,6 +14,7 @@ from tracekit.base.words import clean, count
 from tracekit.cli.output import emit
 from tracekit.cli.text import style, width, writable
 from tracekit.errors import TracekitError
+from tracekit.trace.files import kinds
 
 if TYPE_CHECKING:
     from tracekit.inputs.config import Config
@@ -24,6 +25,21 @@ if TYPE_CHECKING:
 OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
 LOGS = ("text", "github")
 """The formats that people read too. They go only to standard output."""
+FILE_KINDS = {
+    "json": kinds.RESULT,
+    "jsonl": kinds.RESULT,
+    "junit": kinds.JUNIT,
+    "sarif": kinds.SARIF,
+    "gitlab": kinds.GITLAB,
+}
+
+
+class OutputFile(NamedTuple):
+    """A file that an option names. See `writable` for its kind."""
+
+    option: str
+    path: str
+    kind: kinds.FileKind | None
 
 
 class Report(NamedTuple):
@@ -33,6 +49,17 @@ class Report(NamedTuple):
     size: int
     assets: str | None
     lines: str
+
+    def list_files(self) -> list[OutputFile]:
+        """Returns the page, and those of its assets that exist already."""
+        files = [OutputFile("--report", self.path, kinds.REPORT)]
+        if self.assets is None:
+            return files
+        from tracekit.report.html.scripts import PLOTLY, SCRIPT, STYLE
+
+        paths = [Path(self.assets, name) for name in (STYLE, SCRIPT, PLOTLY)]
+        existing = filter(Path.is_file, paths)
+        return files + [OutputFile("--assets", str(path), kinds.ASSET) for path in existing]
 
 
 class Delivery(NamedTuple):
@@ -64,10 +91,13 @@ class Delivery(NamedTuple):
         self,
         inputs: Sequence[str],
         config: Config,
-        report: str | None = None,
+        report: Report | None = None,
         state: str | None = None,
     ) -> None:
-        """Refuses outputs that cannot be written, or that would overwrite an input or each other."""
+        """Refuses outputs that cannot be written, or that would overwrite what they must not.
+
+        That is an input, another output, or a file of another kind.
+        """
         from tracekit.trace.files.output import same_file
 
         sources = {str(config.path), *inputs}
@@ -76,21 +106,21 @@ class Delivery(NamedTuple):
         if self.baseline:
             sources.add(str(self.baseline.path))
 
-        targets = [("--format", file) for _, file in self.files]
+        targets = [OutputFile("--format", file, FILE_KINDS[name]) for name, file in self.files]
         if state:
-            targets.append(("--format", state))
+            targets.append(OutputFile("--state", state, None))
         if report:
-            targets.append(("--report", report))
+            targets += report.list_files()
 
         hint = "write to another file"
-        for index, (option, file) in enumerate(targets):
-            writable(file, option)
+        for index, (option, file, kind) in enumerate(targets):
             if any(same_file(file, source) for source in sources if source):
                 summary = "the report would overwrite an input file"
                 raise TracekitError("TK305", summary, at=option, found=file, help=hint)
-            if any(same_file(file, earlier) for _, earlier in targets[:index]):
+            if any(same_file(file, earlier.path) for earlier in targets[:index]):
                 summary = "two outputs would be written to the same file"
                 raise TracekitError("TK345", summary, at=option, found=file, help=hint)
+            writable(file, option, kind)
 
     def apply_baseline(self, run: CheckedRun) -> CheckedRun:
         if not self.baseline:
@@ -210,4 +240,6 @@ def _write(outcome: Outcome, name: str, path: str) -> None:
     from tracekit.trace.files.output import write_whole
 
     text = RENDERERS[name](outcome) + "\n"
-    write_whole(path, lambda file: file.write(text.encode()), f"the {name} report")
+    write_whole(
+        path, lambda file: file.write(text.encode()), FILE_KINDS[name], f"the {name} report"
+    )

@@ -12,6 +12,7 @@ from tracekit.cli.output import emit
 from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one, status, width, writable
 from tracekit.inputs.recognize.choice import Choice, with_lines
+from tracekit.trace.files import kinds
 
 if TYPE_CHECKING:
     from tracekit.report.divergence import Divergence
@@ -49,7 +50,7 @@ def command(
     from tracekit.report.divergence import Divergence
 
     if report:
-        writable(report, "--report")
+        writable(report, "--report", kinds.REPORT)
     names = (
         (one, other) if Path(one).name == Path(other).name else (Path(one).name, Path(other).name)
     )

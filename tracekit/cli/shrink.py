@@ -84,9 +84,10 @@ def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: An
     """
     from tracekit.execution import Execution
     from tracekit.explain.shrinking.excerpt import excerpt_of, format_of
+    from tracekit.registry import exports
 
-    format_of(Path(output))
-    writable(output, "--output")
+    export = exports()[format_of(Path(output))]
+    writable(output, "--output", export.kind)
     trace, settings = read_with_settings(traces, options, output)
     with stages(PROGRESS_DELAY_S) as advance:
         excerpt = excerpt_of(Execution(trace, settings.options), settings, anonymize, advance)

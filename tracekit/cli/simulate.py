@@ -12,6 +12,7 @@ from tracekit.cli.completion import offer
 from tracekit.cli.output import emit
 from tracekit.cli.text import progress, status, writable
 from tracekit.errors import TracekitError
+from tracekit.trace.files import kinds
 
 if TYPE_CHECKING:
     from tracekit.analysis.result import RunResult
@@ -228,7 +229,6 @@ def _run(
 ) -> int:
     from tracekit.protocols import Simulation, parse_faults
 
-    writable(output, "--output")
     if not output.endswith(".parquet"):
         raise TracekitError(
             "TK411",
@@ -241,6 +241,7 @@ def _run(
                 "formats"
             ),
         )
+    writable(output, "--output", kinds.PARQUET)
 
     wanted = None if faults is None else parse_faults(faults)
     settings = {

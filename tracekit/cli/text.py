@@ -27,6 +27,7 @@ from tracekit.inputs.recognize.choice import Choice
 
 if TYPE_CHECKING:
     from tracekit.inputs.whole.runs import Inputs
+    from tracekit.trace.files.kinds import FileKind
     from tracekit.trace.trace import Trace
 
 COLOURS = {
@@ -342,24 +343,31 @@ def status(what: str) -> Iterator[Callable[[str], None]]:
         yield lambda text: shown.update(_as_markup(text))
 
 
-def writable(path: str, option: str) -> None:
+def writable(path: str, option: str, kind: FileKind | None = None) -> None:
     """Refuses an output file early, before the work whose result it would hold.
+
+    kind: what the output holds. Leave it out for a folder, and for a file that is read first.
 
     Raises
     ------
-    TracekitError: TK109 if its folder is missing or not writable.
+    TracekitError: TK109 if its folder is missing or not writable, TK305 if it would replace a file
+        of another kind.
     """
+    from tracekit.trace.files.output import is_device, require_replaceable
+
     folder = Path(path).absolute().parent
-    if not folder.is_dir() or not os.access(folder, os.W_OK):
-        raise TracekitError(
-            "TK109",
-            "cannot write the file",
-            at=f"{option} {path}",
-            found=f"the folder {folder} does not exist"
-            if not folder.is_dir()
-            else f"no permission to write to {folder}",
-            help="choose a file in an existing folder that you can write to",
-        )
+    if not folder.is_dir():
+        obstacle = f"the folder {folder} does not exist"
+    elif not os.access(folder, os.W_OK) and not is_device(path):
+        obstacle = f"no permission to write to {folder}"
+    else:
+        obstacle = ""
+    if obstacle:
+        advice = "choose a file in an existing folder that you can write to"
+        at = f"{option} {path}"
+        raise TracekitError("TK109", "cannot write the file", at=at, found=obstacle, help=advice)
+    if kind:
+        require_replaceable(path, kind, option)
 
 
 class _NoPandas:

@@ -18,6 +18,7 @@ from tracekit.exports.export import Export
 from tracekit.exports.text import Texts, batches, enclose, json_texts, quote_all
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.parquet import to_table
 from tracekit.trace.provenance.accounts import Account, TemplateUse, original_accounts
@@ -66,7 +67,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             writer.write_batch(pa.record_batch([*map(protect, cells)], names=headings))
         writer.close()
 
-    write_whole(path, table)
+    write_whole(path, table, kinds.CSV)
     if metadata and not len(trace):
         return ("the metadata, which a CSV file without rows cannot store",)
     return ()
@@ -146,5 +147,6 @@ EXPORT = Export(
     name="tracekit-csv",
     summary="CSV with tracekit's columns, and with lists and the run's declarations as JSON",
     endings=(".csv",),
+    kind=kinds.CSV,
     write=write,
 )

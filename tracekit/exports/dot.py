@@ -7,6 +7,7 @@ from pathlib import Path
 from tracekit.base.words import clean, shorten, wrapped
 from tracekit.exports.graphml import graph_of
 from tracekit.exports.window import DECLARATIONS, Window, diagram
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 
 MAX_EVENTS = 10_000
@@ -39,7 +40,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
 
     for edge in graph.edges.values():
         edge.update({"style": "dashed"} if edge.pop("reason") == "message" else {"weight": 100})
-    write_whole(path, lambda file: file.write(to_pydot(graph).to_string().encode()))
+    write_whole(path, lambda file: file.write(to_pydot(graph).to_string().encode()), kinds.DOT)
     return (
         "times, and fields that are not in an event's description (graphml has them)",
         DECLARATIONS,
@@ -47,5 +48,10 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
 
 
 EXPORT = diagram(
-    "dot", "the happens-before graph, for Graphviz", (".dot", ".gv"), draw, "dot -Tsvg -O {}"
+    "dot",
+    "the happens-before graph, for Graphviz",
+    (".dot", ".gv"),
+    kinds.DOT,
+    draw,
+    "dot -Tsvg -O {}",
 )

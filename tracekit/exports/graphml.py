@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from tracekit.base.words import clean
 from tracekit.exports.window import DECLARATIONS, Window, diagram
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
 
@@ -57,7 +58,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
             "label": window.execution.text(row),
         }
         node.update({clean(name): _value(value) for name, value in fields.items()})
-    write_whole(path, lambda file: nx.write_graphml_xml(graph, file))
+    write_whole(path, lambda file: nx.write_graphml_xml(graph, file), kinds.GRAPHML)
     return (DECLARATIONS,)
 
 
@@ -72,6 +73,7 @@ EXPORT = diagram(
     "graphml",
     "the happens-before graph, with all fields of each event",
     (".graphml",),
+    kinds.GRAPHML,
     draw,
     "open {} with networkx.read_graphml, Gephi or yEd",
 )

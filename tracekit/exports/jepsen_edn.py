@@ -33,6 +33,7 @@ from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.kernels.engine import kernels
 from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
@@ -92,7 +93,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             lines = concatenate("{:index ", index, ", :process ", process[operation], members)
             write_lines(file, lines)
 
-    write_whole(path, write_history)
+    write_whole(path, write_history, kinds.JEPSEN)
     return (
         *_left_out(trace, operations, split=used > len(np.unique(owner))),
         *_unknown_to_elle(steps, operations),
@@ -257,5 +258,6 @@ EXPORT = Export(
     name="jepsen-edn",
     summary="the clients' operations as a Jepsen history, for Knossos and Elle",
     endings=(".edn",),
+    kind=kinds.JEPSEN,
     write=write,
 )

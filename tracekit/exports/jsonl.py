@@ -14,6 +14,7 @@ from tracekit.exports.export import Export
 from tracekit.exports.text import batches, json_objects, json_texts, write_json_lines
 from tracekit.trace.building.assemble import describe
 from tracekit.trace.columns import AnyColumn, Column
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import Kind
@@ -44,7 +45,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         if trace.complete:
             file.write(b'{"tracekit.complete":true}\n')
 
-    write_whole(path, lines)
+    write_whole(path, lines, kinds.JSONL)
     return ()
 
 
@@ -110,5 +111,6 @@ EXPORT = Export(
     name="tracekit-jsonl",
     summary="tracekit's own JSON Lines, as written by the Recorder (lossless)",
     endings=(".jsonl", ".ndjson"),
+    kind=kinds.JSONL,
     write=write,
 )

@@ -10,6 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Rows
 from tracekit.base.words import clean, count, shorten, wrapped
 from tracekit.exports.window import DECLARATIONS, Window, diagram
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
 
@@ -37,7 +38,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
             "the diagram is too long for Mermaid", count(length, "character"), MAX_CHARACTERS
         )
 
-    write_whole(path, lambda file: file.write(text.encode()))
+    write_whole(path, lambda file: file.write(text.encode()), kinds.MERMAID)
     left_out = ["times, and fields that are not in an event's description", DECLARATIONS]
     if faults := len(window.rows) - len(rows):
         left_out.append(f"{count(faults, 'fault')} (faults are not part of the causal order)")
@@ -83,6 +84,7 @@ EXPORT = diagram(
     "mermaid",
     "a sequence diagram of a window, for Markdown",
     (".mmd", ".mermaid"),
+    kinds.MERMAID,
     draw,
     "paste {} into a ```mermaid block of a Markdown page",
 )

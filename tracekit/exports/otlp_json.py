@@ -29,6 +29,7 @@ from tracekit.exports.window import DECLARATIONS, MEANING, Window
 from tracekit.inputs.read.formats.tracing.span_table import SpanTable, cells
 from tracekit.order.spans import SpanKind
 from tracekit.trace.columns import Column, numbers_of
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.trace import Trace
 
@@ -69,7 +70,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         for start in range(0, len(spans.members["spanId"]), REQUEST):
             write_json_lines(file, pa.array([_request(spans, slice(start, start + REQUEST))]))
 
-    write_whole(path, lines)
+    write_whole(path, lines, kinds.OTLP_JSON)
     return (*spans.left_out, DECLARATIONS)
 
 
@@ -224,6 +225,7 @@ EXPORT = Export(
     name="otlp-json",
     summary="OpenTelemetry spans as JSON, with one export request per line",
     endings=(".otlp.json",),
+    kind=kinds.OTLP_JSON,
     write=write,
     next_step="open {} in Jaeger, or post each of its lines to a collector's /v1/traces",
 )

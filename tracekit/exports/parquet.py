@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from tracekit.exports.export import Export
+from tracekit.trace.files import kinds
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
 
@@ -19,5 +20,6 @@ EXPORT = Export(
     name="parquet",
     summary="tracekit's own trace format (lossless)",
     endings=(".parquet",),
+    kind=kinds.PARQUET,
     write=write,
 )

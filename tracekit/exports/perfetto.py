@@ -31,6 +31,7 @@ from tracekit.exports.text import (
 from tracekit.exports.window import DECLARATIONS, MEANING, Window, diagram
 from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.order.spans import span_rows
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 
 
@@ -50,7 +51,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
                 write_json_lines(file, enclose(",{", members, "}"))
         file.write(b"]}\n")
 
-    write_whole(path, document)
+    write_whole(path, document, kinds.PERFETTO)
     early = int((writer.time[window.receives] < writer.time[window.sends]).sum())
     skew = (
         f"viewers draw no arrow for {count(early, 'message')} received before being sent, "
@@ -126,6 +127,7 @@ EXPORT = diagram(
     "perfetto",
     "Chrome's and Perfetto's JSON: a track per process, an arrow per message",
     (".perfetto.json",),
+    kinds.PERFETTO,
     draw,
     "open {} at https://ui.perfetto.dev",
 )

@@ -16,6 +16,7 @@ from tracekit.execution import Execution
 from tracekit.exports.export import Export
 from tracekit.exports.text import enclose, quote_all, write_lines
 from tracekit.trace.columns import Column
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -69,7 +70,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
                 file, pc.binary_join_element_wise(_texts(trace, some), "\n", hosts, " ", clocks, "")
             )
 
-    write_whole(path, log)
+    write_whole(path, log, kinds.SHIVIZ)
     faults = len(trace) - len(rows)
     kept = [] if not faults else [f"{faults:,} faults (they are not part of the causal order)"]
     return (
@@ -109,5 +110,6 @@ EXPORT = Export(
     name="shiviz",
     summary="ShiViz logs: the events' text and vector clocks, computed from happens-before",
     endings=(".shiviz", ".log"),
+    kind=kinds.SHIVIZ,
     write=write,
 )

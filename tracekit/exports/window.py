@@ -21,6 +21,7 @@ from tracekit.exports.export import Export
 from tracekit.exports.text import concatenate
 from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.order.precedence.real_time import physical_clock
+from tracekit.trace.files.kinds import FileKind
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -128,6 +129,7 @@ def diagram(
     name: str,
     summary: str,
     endings: tuple[str, ...],
+    kind: FileKind,
     draw: Callable[[Window, Path], tuple[str, ...]],
     next_step: str,
 ) -> Export:
@@ -137,4 +139,4 @@ def diagram(
         window = Window(trace, rows)
         return (*draw(window, path), *window.left_out)
 
-    return Export(name, summary, endings, write, window=write, next_step=next_step)
+    return Export(name, summary, endings, write, kind=kind, window=write, next_step=next_step)

@@ -35,6 +35,8 @@ from tracekit.base.local_server import LocalHandler
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.wrappers.otlp_values import LOGS_LOST
 from tracekit.inputs.read.formats.tracing.otlp_protobuf import LOSS
+from tracekit.trace.files import kinds
+from tracekit.trace.files.output import require_replaceable
 
 MAX_REQUEST_BYTES = 1 << 26
 """Maximum size of a request, both before and after decompression. The specification recommends 20
@@ -114,12 +116,18 @@ class Receiver(ThreadingHTTPServer):
 
     Raises
     ------
-    TracekitError: TK243 if the port is in use.
+    TracekitError: TK243 if the port is in use, TK305 if a file holds something else.
     """
 
     request_queue_size = 128
 
     def __init__(self, path: Path, port: int) -> None:
+        self.path = path
+        stem = path.name.removesuffix(".pb").removesuffix(".parquet")
+        self.logs_path = path.with_name(f"{stem}-logs.pb")
+        require_replaceable(self.path, kinds.OTLP_PROTOBUF)
+        require_replaceable(self.logs_path, kinds.OTLP_PROTOBUF)
+
         try:
             super().__init__(("127.0.0.1", port), _Handler)
         except OSError as error:
@@ -131,9 +139,6 @@ class Receiver(ThreadingHTTPServer):
                 help="stop the collector that uses this port, or let --port 0 choose a free one",
             ) from None
 
-        self.path = path
-        stem = path.name.removesuffix(".pb").removesuffix(".parquet")
-        self.logs_path = path.with_name(f"{stem}-logs.pb")
         self.endpoint = f"http://127.0.0.1:{self.server_port}"
         self.refused = 0
         self.reason = ""

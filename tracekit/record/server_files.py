@@ -45,6 +45,22 @@ class ServerFiles:
         return shutil.copyfile(file, copy)
 
 
+def require_own_logs(folder: Path, history: Path) -> None:
+    """Raises TracekitError TK305 if the servers' logs could replace those of somebody else.
+
+    The logs of an earlier recording have its mark in their folder, or else its history.
+    """
+    is_recording = (folder / KEPT_LOGS).exists() or history.exists()
+    logs = [] if is_recording else sorted(folder.glob("n[0-9]*.log"))
+    if logs:
+        raise TracekitError(
+            "TK305",
+            "the servers' logs would overwrite one that tracekit did not record",
+            at=str(logs[0]),
+            help="move it, or use another name for -o",
+        )
+
+
 def require_traces(cluster: Cluster) -> None:
     """Raises TracekitError TK505 if a node has not written the trace that its cluster announces."""
     for node in cluster.nodes:

@@ -28,6 +28,7 @@ from tracekit.trace.columns import (
     is_text,
     supported,
 )
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.files.storage import RemotePath, as_path
 from tracekit.trace.provenance.accounts import Account, Shape, accounts_from_json
@@ -667,12 +668,12 @@ def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
 
     Raises
     ------
-    TracekitError: TK109 if the file cannot be written.
+    TracekitError: TK109 if the file cannot be written, TK305 if it holds something else.
     """
     import pyarrow.parquet as pq
 
     how = {"compression": "zstd", "row_group_size": 1 << 20, "write_page_checksum": True}
-    write_whole(path, partial(pq.write_table, to_table(trace), **how))
+    write_whole(path, partial(pq.write_table, to_table(trace), **how), kinds.PARQUET)
 
 
 def to_table(trace: Trace) -> pa.Table:

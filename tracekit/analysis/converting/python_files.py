@@ -155,8 +155,8 @@ def write_parquet(trace: Trace | DataFrameLike, path: str | os.PathLike[str]) ->
 
     Raises
     ------
-    TracekitError: TK109 if the file cannot be written; TK320 for what is neither a trace nor a
-        table.
+    TracekitError: TK109 if the file cannot be written; TK305 if it exists and is not a Parquet
+        trace; TK320 for what is neither a trace nor a table.
     """
     if hasattr(trace, "__arrow_c_stream__"):
         trace = read_trace(trace)

@@ -29,6 +29,7 @@ from tracekit.analysis.follow.checker import CheckerState
 from tracekit.analysis.follow.checkpoint_encoding import decode, encode
 from tracekit.analysis.follow.checkpoint_task import SCHEMA, Task
 from tracekit.errors import TracekitError
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import unwritable, write_whole
 from tracekit.trace.recording.recovery import lock
 
@@ -57,6 +58,9 @@ class CheckpointFile:
         self.task = task
         self._lock_path = path.with_name(f"{path.name}.lock")
         try:
+            if self._lock_path.is_file() and self._lock_path.stat().st_size:  # Ours is empty.
+                summary = f"the state's lock would replace {self._lock_path}"
+                raise self._refusal(summary, "name another file")
             self._lock = os.open(self._lock_path, os.O_RDWR | os.O_CREAT, 0o600)
         except OSError as error:
             raise unwritable("the state", path, error) from None
@@ -141,7 +145,7 @@ class CheckpointFile:
             checksum = zlib.crc32(section, checksum)
         head = {**self.task[SCHEMA], "sizes": list(map(len, sections)), "checksum": checksum}
         contents = [json.dumps(head).encode(), b"\n", *sections]
-        write_whole(self.path, lambda file: file.writelines(contents), "the state")
+        write_whole(self.path, lambda file: file.writelines(contents), kinds.STATE, "the state")
 
     def note_printed(self, id: str, check: str) -> None:
         """Adds a violation to the file, which takes far less time than saving."""

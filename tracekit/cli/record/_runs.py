@@ -9,6 +9,7 @@ import sys
 from collections import Counter
 from contextlib import redirect_stdout
 from dataclasses import dataclass, field, fields, replace
+from pathlib import Path
 from typing import Any
 
 import click
@@ -23,7 +24,10 @@ from tracekit.cli.text import avoid_pandas_import, style, writable
 from tracekit.record.clients import without_passwords
 from tracekit.record.history import History
 from tracekit.record.schedule import KILL_ALL, KILL_MAJORITY, ONE_WAY, PAUSE_CLIENT
+from tracekit.record.server_files import require_own_logs
 from tracekit.record.trial import Load
+from tracekit.trace.files import kinds
+from tracekit.trace.files.output import require_replaceable
 from tracekit.trace.run import Run
 
 HOLDS = 0
@@ -120,7 +124,7 @@ class Runs:
         if not self.output.endswith(".parquet"):
             advice = "use NAME.parquet, and convert it afterward with tracekit convert"
             raise refuse(f"-o {self.output}", "record can only write Parquet", advice)
-        writable(self.output, "-o")
+        writable(self.output, "-o", kinds.PARQUET)
         logs = folder_of_logs(self.output)
         if run.n and logs.is_file():
             raise refuse(
@@ -128,6 +132,8 @@ class Runs:
                 "a file is in the way of the servers' logs",
                 "move it, or use another name for -o",
             )
+        if run.n:
+            require_own_logs(logs, Path(self.output))
 
     def _record(self, record: Record, run: Run, seed: int) -> Recorded:
         seeded = replace(run, seed=seed, command=self._command_to_repeat(seed))
@@ -168,6 +174,7 @@ class Runs:
         code = run_analyze(recorded.inputs)
         if code not in VERDICTS:
             copy = f"{self.output.removesuffix('.parquet')}-seed-{seed}.parquet"
+            require_replaceable(copy, kinds.PARQUET)
             shutil.copyfile(self.output, copy)
             emit(f"The undecided history is kept in {copy}.")
         return code

@@ -17,6 +17,7 @@ from tracekit.cli.text import Seconds, read_one, status, writable
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import ByFormat
 from tracekit.record.signals import interruptible
+from tracekit.trace.files import kinds
 
 if TYPE_CHECKING:
     from tracekit.record.otlp import Receiver
@@ -65,8 +66,9 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
         raise click.UsageError(
             "the output must be .pb or .parquet; use tracekit convert for other formats"
         )
-    writable(output, "--output")
-    received = Path(f"{output}.pb" if output.endswith(".parquet") else output)
+    is_trace = output.endswith(".parquet")
+    writable(output, "--output", kinds.PARQUET if is_trace else kinds.OTLP_PROTOBUF)
+    received = Path(f"{output}.pb" if is_trace else output)
     if received != Path(output) and received.exists():
         raise click.UsageError(
             f"{received} exists and would be overwritten; move it, or choose another --output"

@@ -87,8 +87,8 @@ class Excerpt:
 
         Raises
         ------
-        TracekitError: TK304 for another extension, TK305 for an input, TK109 if the file cannot be
-            written, and TK351 if the format loses the violation.
+        TracekitError: TK304 for another extension, TK305 for an input or a file of another kind,
+            TK109 if the file cannot be written, and TK351 if the format loses the violation.
         """
         path = Path(path)
         export = exports()[format_of(path)]
@@ -111,7 +111,7 @@ class Excerpt:
                 contents = copy.read_bytes()
         except OSError as error:
             raise unwritable("the excerpt", path, error) from None
-        write_whole(path, lambda file: file.write(contents), "the excerpt")
+        write_whole(path, lambda file: file.write(contents), export.kind, "the excerpt")
 
 
 def format_of(path: Path) -> str:

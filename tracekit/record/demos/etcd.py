@@ -13,7 +13,10 @@ from tracekit.record.history import History
 from tracekit.record.load import running
 from tracekit.record.nemesis import Nemesis
 from tracekit.record.recording import name_nodes, sessions
+from tracekit.record.server_files import require_own_logs
 from tracekit.record.systems.etcd import SYSTEM, EtcdCluster
+from tracekit.trace.files import kinds
+from tracekit.trace.files.output import require_replaceable
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
 
@@ -23,6 +26,10 @@ TIMEOUT = 1.0
 
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     """Writes the server logs, the write-ahead logs and the history to the folder."""
+    path = folder / "history.parquet"
+    require_replaceable(path, kinds.PARQUET)
+    require_own_logs(folder, path)
+
     workload = SYSTEM.workloads["cas"]
     history = History(Run(system=SYSTEM.name, n=3, model=workload.model))
     say(f"starting 3 etcd servers and {CLIENTS} clients")
@@ -39,9 +46,9 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
             _inject_faults(Nemesis(cluster, history, say))
         for node in cluster.nodes:
             cluster.kill(node)
-        files = [path for node in cluster.nodes for path in _keep_logs(cluster, node, folder)]
-    write_parquet(history.trace(), folder / "history.parquet")
-    return [Analysis("failover", ["--join", *files, folder / "history.parquet"], violated=False)]
+        files = [file for node in cluster.nodes for file in _keep_logs(cluster, node, folder)]
+    write_parquet(history.trace(), path)
+    return [Analysis("failover", ["--join", *files, path], violated=False)]
 
 
 def _inject_faults(nemesis: Nemesis) -> None:

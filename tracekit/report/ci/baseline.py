@@ -24,6 +24,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.find.paths import matches, relative
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 
 SCHEMA = "tracekit.baseline/1"
@@ -110,7 +111,9 @@ class Baseline:
         self.entries = [entry for entry in self.entries if not self._is_gone(entry, runs)]
         entries = sorted(self.entries, key=lambda entry: (entry.paths, entry.check))
         text = as_json({"schema": SCHEMA, "accepted": list(map(asdict, entries))}) + "\n"
-        write_whole(self.path, lambda file: file.write(text.encode()), "the baseline")
+        write_whole(
+            self.path, lambda file: file.write(text.encode()), kinds.BASELINE, "the baseline"
+        )
 
     def _widen(self, run: CheckedRun, check: CheckResult) -> None:
         entries = self._entries(run, check)

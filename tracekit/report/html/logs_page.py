@@ -27,6 +27,7 @@ from tracekit.report.html.log_summary import list_sections
 from tracekit.report.html.page import load_template, write_assets
 from tracekit.report.html.scripts import STYLE, page_style
 from tracekit.trace.columns import numbers_of
+from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 
 MARKUP = 70
@@ -78,7 +79,7 @@ def write_logs_page(
     )
     if assets is not None:
         write_assets(assets, {STYLE: page_style()})
-    write_whole(path, lambda file: file.write(text.encode()), "the report")
+    write_whole(path, lambda file: file.write(text.encode()), kinds.REPORT, "the report")
 
 
 def _read_ends(texts: dict[str, Text], room: int) -> tuple[dict[str, LineTable], int]:

@@ -29,12 +29,13 @@ from tracekit.report.html.cached import CompiledTemplates, compress_script
 from tracekit.report.html.data import SIZE, Report
 from tracekit.report.html.lines_privacy import validate_choice
 from tracekit.report.html.packing import visible
-from tracekit.report.html.scripts import STYLE, page_script, page_style, static
+from tracekit.report.html.scripts import PLOTLY, SCRIPT, STYLE, page_script, page_style, static
 from tracekit.report.measurements import extent
 from tracekit.report.next_steps import next_steps
 from tracekit.report.plain_words import reword_alone
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.files.output import unwritable, write_whole
+from tracekit.trace.files import kinds
+from tracekit.trace.files.output import require_replaceable, unwritable, write_whole
 
 if TYPE_CHECKING:
     from tracekit.report.ci.groups import RunGroup
@@ -43,8 +44,6 @@ if TYPE_CHECKING:
 
 Runs = Sequence[tuple[RunResult, Execution]]
 PathLike = os.PathLike[str] | str
-SCRIPT = "report.js"
-PLOTLY = "plotly.js"
 NANOSECONDS = re.compile(r",?[ _]ns(?![a-z])")
 DATA = "<!--data-->"
 """A placeholder for the data, whose size limit depends on the rest of the page. Escaped text cannot
@@ -83,11 +82,12 @@ def write_report(
 
     Raises
     ------
-    TracekitError: TK109 if the file cannot be written.
+    TracekitError: TK109 if a file cannot be written, TK305 if it holds something of another kind.
     """
     several = isinstance(runs, Sequence)
     target = execution if several else path
     assert isinstance(target, str | os.PathLike), "where to write it"
+    require_replaceable(target, kinds.REPORT)
     pairs = runs if isinstance(runs, Sequence) else [(runs, execution)]
     assets_url = None if assets is None else relative(Path(assets), Path(target).parent)
     reports = [Report(r, e, f"{k}/" if len(pairs) > 1 else "") for k, (r, e) in enumerate(pairs, 1)]  # type: ignore[arg-type]
@@ -106,7 +106,7 @@ def write_report(
     if assets is not None:
         plotly = static(f"vendor/{PLOTLY}")
         write_assets(assets, {STYLE: page_style(), SCRIPT: page_script(), PLOTLY: plotly})
-    write_whole(target, lambda file: file.write(text), "the report")
+    write_whole(target, lambda file: file.write(text), kinds.REPORT, "the report")
 
 
 def write_assets(folder: PathLike, files: Mapping[str, str]) -> None:
@@ -116,9 +116,8 @@ def write_assets(folder: PathLike, files: Mapping[str, str]) -> None:
     except OSError as error:
         raise unwritable("the report's assets", folder, error) from None
     for name, content in files.items():
-        write_whole(
-            Path(folder, name), methodcaller("write", content.encode()), "the report's assets"
-        )
+        write = methodcaller("write", content.encode())
+        write_whole(Path(folder, name), write, kinds.ASSET, "the report's assets")
 
 
 def render_report(result: RunResult, execution: Execution) -> str:
@@ -136,7 +135,7 @@ def write_difference(divergence: Divergence, results: Sequence[RunResult], path:
         for k, run in enumerate(divergence.runs)
     ]
     text = page(reports).encode()
-    write_whole(path, lambda file: file.write(text), "the report")
+    write_whole(path, lambda file: file.write(text), kinds.REPORT, "the report")
 
 
 def page(

@@ -13,6 +13,8 @@ EXPORT = re.compile(
     r"export (?<=^export )(?=(?:async )?(?:function\*?|class|const) (\w+))", re.MULTILINE
 )
 STYLE = "style.css"
+SCRIPT = "report.js"
+PLOTLY = "plotly.js"
 FAMILIES = "families"
 """The folder of the families' pictures. Each file exports ``draw(moment, data)`` and is discovered
 automatically."""

@@ -1,19 +1,28 @@
-"""Writes files atomically, so that a full disk never destroys an earlier file."""
+"""Writes files atomically, and never in the place of a file of another kind."""
 
 from __future__ import annotations
 
 import os
 import shutil
+import stat
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO
 
 from tracekit.errors import TracekitError
+from tracekit.trace.files.kinds import HEAD, FileKind, describe_mismatch
+
+_empty_streams: set[tuple[int, int]] = set()
+"""The device and inode of each file that a shell has emptied for our standard output or error. With
+``--report /dev/stdout > run.html``, the report may replace the text that we have printed since."""
 
 
 def write_whole(
-    path: str | os.PathLike[str], write: Callable[[BinaryIO], object], what: str = "the trace"
+    path: str | os.PathLike[str],
+    write: Callable[[BinaryIO], object],
+    kind: FileKind,
+    what: str = "the trace",
 ) -> None:
     """Writes a temporary file next to `path` and then renames it.
 
@@ -26,10 +35,12 @@ def write_whole(
 
     Raises
     ------
-    TracekitError: TK109 if the file cannot be written. An existing file is left untouched.
+    TracekitError: TK109 if the file cannot be written, TK305 if it holds something of another kind.
+        An existing file is left untouched.
     """
+    require_replaceable(path, kind)
     try:
-        if Path(path).exists() and not Path(path).is_file():
+        if is_device(path):
             with Path(path).open("wb") as file:
                 write(file)
         else:
@@ -37,6 +48,50 @@ def write_whole(
             _replace(Path(os.path.realpath(path)), write)
     except OSError as error:
         raise unwritable(what, path, error) from None
+
+
+def is_device(path: str | os.PathLike[str]) -> bool:
+    """Whether a path exists and is not a regular file."""
+    try:
+        return not stat.S_ISREG(Path(path).stat().st_mode)
+    except OSError:
+        return False
+
+
+def require_replaceable(path: str | os.PathLike[str], kind: FileKind, option: str = "") -> None:
+    """Raises TracekitError TK305 if a file has contents that are not of some kind.
+
+    Call it before the work whose result the file would hold.
+    """
+    file = Path(path)
+    try:
+        if not file.is_file() or _was_emptied_for_us(file):
+            return
+        with file.open("rb") as contents:
+            head = contents.read(HEAD)
+        is_blank = len(head) < HEAD and not head.strip()
+        if is_blank or kind.includes(file, head):
+            return
+        found = describe_mismatch(file, head, kind)
+    except OSError as error:
+        raise unwritable("the file", path, error) from None
+    raise TracekitError(
+        "TK305",
+        "the output would overwrite a file of another kind",
+        at=f"{option} {path}".lstrip(),
+        found=found,
+        help="give the output another name, or delete that file if you do not need it",
+    )
+
+
+def _was_emptied_for_us(file: Path) -> bool:
+    status = file.stat()
+    identity = (status.st_dev, status.st_ino)
+    for stream in () if status.st_size else (1, 2):
+        with suppress(OSError):  # It may be closed.
+            if os.path.samestat(status, os.fstat(stream)):
+                _empty_streams.add(identity)
+    return identity in _empty_streams
 
 
 def _replace(target: Path, write: Callable[[BinaryIO], object]) -> None:

@@ -1,0 +1,96 @@
+"""Tells whether a file is an earlier output, which a new one of the same kind may replace.
+
+A shell turns ``--report *.parquet`` into ``--report a.parquet b.parquet``, so an output's name
+proves nothing. Its first bytes do. Where other programs log in a format that we write too, as
+Jepsen does, a pattern matches only our own layout. It must also match that of every release.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
+
+HEAD = 1 << 16
+_XML = rb"\s*(?:<\?xml[^>]*>\s*)?"
+
+
+class FileKind(NamedTuple):
+    """What an output holds.
+
+    Attributes
+    ----------
+    name: a noun with its article.
+    start: matches the first `HEAD` bytes of such a file.
+    confirms: looks further, if those do not tell.
+    """
+
+    name: str
+    start: bytes
+    confirms: Callable[[Path], bool] | None = None
+
+    def includes(self, path: Path, head: bytes) -> bool:
+        """Whether the file with these first bytes is of this kind."""
+        if not re.match(self.start, head):
+            return False
+        return self.confirms is None or self.confirms(path)
+
+
+def _has_trace_columns(path: Path) -> bool:
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    try:
+        with path.open("rb") as file:
+            return {"process", "seq", "kind"} <= set(pq.read_schema(file).names)
+    except (OSError, ValueError, pa.ArrowException):
+        return False
+
+
+def _lists_columns(path: Path) -> bool:
+    """A recorder's log begins like a converted one, but cannot know its columns in advance."""
+    with path.open("rb") as file:
+        return b'"tracekit.columns":' in file.readline()
+
+
+PARQUET = FileKind("a Parquet trace", rb"PAR1", _has_trace_columns)
+JSONL = FileKind("a trace converted to JSON Lines", rb'\{"tracekit\.version":', _lists_columns)
+CSV = FileKind("a trace converted to CSV", rb'"process","seq","kind"')
+SHIVIZ = FileKind("an export for ShiViz", rb'[^\n]*\n[^\n]* \{"[^\n]*":\d+\}\n')
+JEPSEN = FileKind("an export for Jepsen", rb"\{:index 0, :process \d+, :type :invoke, .*:client ")
+OTLP_JSON = FileKind("an export of spans", rb'\{"resourceSpans":.*?"scopeSpans":\[\{"spans":')
+PERFETTO = FileKind("an export for Perfetto", rb'\{"displayTimeUnit":.*"name":"tracekit"')
+DOT = FileKind("a Graphviz graph", rb"(?:strict )?digraph\b")
+GRAPHML = FileKind("a GraphML graph", _XML + rb"<graphml\b")
+MERMAID = FileKind("a Mermaid diagram", rb"sequenceDiagram\b")
+OTLP_PROTOBUF = FileKind(
+    "a recording in OTLP protobuf",
+    # A request begins with two nested messages. The control character rules out blank lines.
+    rb"(?s)\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12].{0,999}?[\x00-\x08\x10\x12]",
+)
+
+REPORT = FileKind("an HTML report", rb"(?i)\s*<(?:!doctype html|html)\b")
+ASSET = FileKind(
+    "a style or script of tracekit's reports",
+    rb'/\* Verdict colou?rs |"use strict";\n\(\(\) => \{\nconst modules |/\*\*\n\* plotly\.js ',
+)
+RESULT = FileKind("a JSON result", rb'\s*\{\s*"schema": ?"tracekit\.(?:results?|finding|stall)/')
+JUNIT = FileKind("a JUnit report", _XML + rb"<testsuites?\b")
+SARIF = FileKind("a SARIF report", rb'\s*\{\s*"\$schema": ?"[^"]*sarif')
+GITLAB = FileKind("a GitLab report", rb'\s*\[\s*(?:\]\s*$|\{\s*"check_name":)')
+BASELINE = FileKind("a baseline", rb"", lambda path: b"tracekit.baseline/" in path.read_bytes())
+STATE = FileKind("a state of --follow", rb'\{"schema": ?"tracekit\.state/')
+
+_RECOGNIZED = (
+    PARQUET, JSONL, CSV, JEPSEN, OTLP_JSON, PERFETTO, DOT, GRAPHML, MERMAID, REPORT, RESULT, JUNIT,
+    SARIF, STATE,
+)  # fmt: skip
+
+
+def describe_mismatch(path: Path, head: bytes, wanted: FileKind) -> str:
+    """Says what a file is, as far as that is known, and what it is not."""
+    for kind in _RECOGNIZED:
+        if kind.includes(path, head):
+            return f"{kind.name}, not {wanted.name}"
+    return f"a file that is not {wanted.name}"
