@@ -27,6 +27,7 @@ RELEASES = {
 }
 LATEST = RELEASES["e842680a"]
 REORDERED = {"6eb85e2": ["python tracekit:CheckResult", "python tracekit:Run"]}
+"""These take their fields in either order, which a signature cannot show."""
 VIOLATIONS = dict(
     ChainMap(*(json.loads(path.read_text()) for path in sorted(HERE.glob("violations-*.json"))))
 )
@@ -113,18 +114,31 @@ def test_keywords_override_options():
     assert result.execution.options == Options(listed=3)
 
 
+OLD_RUN = (
+    "etcd", "raft", "async", 7, "make", 3, 1, ("raft.*",), "kv", {"n1": "a"},
+    {"n1": {"end": True}}, {"fifo": True}, {"skew_ns": 5}, True, ("partition",), {"own": 1},
+)  # fmt: skip
+OLD_RESULT = (
+    {"votes": 1}, (), 0, ("why",), ("--budget 1m",), False, "zones", [1], {"a": 1}, "remark",
+    ("model: kv",), ("partition",), "mine", True, "other", 0.5,
+)  # fmt: skip
+
+
 @pytest.mark.parametrize(
-    "call",
+    ("cls", "arguments", "fewest"),
     [
-        lambda: Run("etcd", "raft", "async", 7, "make", 3, 1, None),
-        lambda: Run("etcd", "raft", "async", 7, "make", 3, 1, ("raft.*",), "kv"),
-        lambda: Run("etcd", "raft", "async", 7, "make", 3, 1, ("raft.*",), None, {"n1": "a"}),
-        lambda: CheckResult({"votes": 1}, (), 0, (), (), False),
+        (Run, OLD_RUN, 9),
+        (Run, (*OLD_RUN[:7], None, None, *OLD_RUN[9:]), 0),
+        (Run, (*OLD_RUN[:8], None, *OLD_RUN[9:]), 10),
+        (CheckResult, OLD_RESULT, 0),
     ],
 )
-def test_the_old_order_of_fields_is_refused(call):
-    with pytest.raises(TypeError, match=r"pass those after (f|tried) by keyword"):
-        call()
+def test_the_first_releases_order_of_fields_works(cls, arguments, fewest):
+    names = [name.rstrip("=") for name in RELEASES["6eb85e2"][f"python tracekit:{cls.__name__}"]]
+    by_name = dict(zip(names, arguments, strict=True))
+    for number in range(fewest, len(arguments) + 1):
+        others = {name: by_name[name] for name in names[number:]}
+        assert cls(*arguments[:number], **others) == cls(**by_name), number
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,12 @@
-"""Guards the two public dataclasses whose fields have another order than in the first release."""
+"""Lets two public dataclasses take their fields in the order of the first release too.
+
+Later releases inserted fields in the middle. A positional call in the old order shows itself by a
+value that has the wrong type for today's field in that place.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import fields
 from functools import wraps
 from typing import Any, TypeVar
@@ -10,31 +14,30 @@ from typing import Any, TypeVar
 T = TypeVar("T")
 
 
-def rejects_old_order(**old_types: type) -> Callable[[type[T]], type[T]]:
-    """Makes a dataclass raise TypeError for positional arguments in the old order.
+def accepts_old_order(
+    inserted: Collection[str], old_types: Mapping[str, type]
+) -> Callable[[type[T]], type[T]]:
+    """Makes a dataclass translate positional arguments that are in the old order.
 
-    They would otherwise be shifted silently.
-
-    old_types: by field, a type that only the field which used to have its position can have.
+    inserted: the fields that the first release lacked.
+    old_types: by field, a type that only the field which had its position can have.
     """
 
     def decorate(cls: Any) -> Any:
         init = cls.__init__
-        names = [field.name for field in fields(cls)]
-        last_unmoved = names[min(map(names.index, old_types)) - 1]
+        names = [field.name for field in fields(cls) if not field.kw_only]
+        old_names = [name for name in names if name not in inserted]
 
         @wraps(init)
-        def checked_init(self: Any, *positional: Any, **keywords: Any) -> None:
-            for position, (name, value) in enumerate(zip(names, positional, strict=False), 1):
-                if isinstance(value, old_types.get(name, ())):
-                    raise TypeError(
-                        f"argument {position} of {cls.__name__} is {name}, which cannot be "
-                        f"{value!r}. The fields were in a different order in the first release; "
-                        f"pass those after {last_unmoved} by keyword."
-                    )
-            init(self, *positional, **keywords)
+        def translating_init(self: Any, *positional: Any, **keywords: Any) -> None:
+            given = zip(names, positional, strict=False)
+            is_old = any(isinstance(value, old_types.get(name, ())) for name, value in given)
+            if is_old and len(positional) <= len(old_names):
+                init(self, **dict(zip(old_names, positional, strict=False)), **keywords)
+            else:
+                init(self, *positional, **keywords)
 
-        cls.__init__ = checked_init
+        cls.__init__ = translating_init
         return cls
 
     return decorate
