@@ -1,6 +1,7 @@
 """An event's name works wherever its row does."""
 
 import io
+import pickle
 
 import networkx as nx
 import numpy as np
@@ -79,3 +80,21 @@ def test_the_graph_has_the_events_fields_and_survives_graphml():
     file = io.BytesIO()
     nx.write_graphml(graph, file)
     assert dict(nx.parse_graphml(file.getvalue().decode()).nodes) == dict(graph.nodes)
+
+
+@pytest.mark.slow
+def test_the_graph_can_be_drawn_and_its_nodes_still_have_a_name():
+    trace = tracekit.read_trace("raft-two-leaders-in-term")
+    graph = tracekit.Execution(trace).happens_before.to_networkx()
+    names = {trace.event(row): trace.fields(row).get("name") for row in range(len(trace))}
+    assert dict(graph.nodes(data="name")) == names
+    for copy in (graph.copy(), graph.reverse(), pickle.loads(pickle.dumps(graph))):
+        assert {event: node.get("name") for event, node in copy.nodes.items()} == names
+
+    numbered = nx.convert_node_labels_to_integers(graph)
+    assert list(nx.get_node_attributes(numbered, "name").values()) == list(
+        filter(None, names.values())
+    )
+    file = io.StringIO()
+    nx.nx_pydot.write_dot(numbered, file)
+    assert len(nx.nx_pydot.read_dot(io.StringIO(file.getvalue()))) == len(trace)

@@ -44,7 +44,7 @@ from tracekit.base.arrays import Rows, concat, factorize, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import installed
 from tracekit.base.statements import Assumed, Link, Statement
-from tracekit.base.words import clean, count
+from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
 from tracekit.order.messages.matching import Messages, Origin, deduce
 from tracekit.order.program import ProgramOrder
@@ -65,9 +65,6 @@ MAX_WALKS = 32
 """In that case, the pasts of up to this many events are found by walking back from each."""
 MAX_COMPONENTS = 1 << 31
 """The most components that the full vectors may have (8 GiB)."""
-NODE_FIELDS = (
-    "name", "index", "time_ns", "true_time_ns", "lamport", "vclock", "hlc.physical_ns", "hlc.logical",
-)  # fmt: skip
 
 
 @immutable
@@ -662,17 +659,18 @@ class HappensBefore:
         """A graph of named events whose edges have a reason, such as ``message 207``.
 
         Use it for small traces. Each node has its ``row``, ``process``, ``seq`` and ``kind``, and
-        whichever name, times and clocks it records, under the names of their columns. A vector is
-        text, such as ``[2, 0, 1]``, so that the graph can be written as GraphML.
+        whichever times and clocks it records, under the names of their columns. A vector is text,
+        such as ``[2, 0, 1]``, so that the graph can be written as GraphML. The event's name is
+        ``event_name``, since pydot reserves ``name``; asking a node for ``name`` gives it too.
 
         guesses: also link receives without a known send to their likeliest one. Those edges have
             ``guessed=True``.
         """
-        import networkx as nx
+        from tracekit.order.event_graph import EventGraph, describe_events
 
-        graph: nx.DiGraph[str] = nx.DiGraph()
+        graph = EventGraph()
         names = [self.trace.event(row) for row in range(len(self.trace))]
-        graph.add_nodes_from(zip(names, _describe_nodes(self.trace), strict=True))
+        graph.add_nodes_from(zip(names, describe_events(self.trace), strict=True))
         for p in range(len(self.trace.processes)):
             rows = self.program.of_process(p)
             rows = rows[self.trace.kind[rows] != Kind.FAULT].tolist()
@@ -688,22 +686,3 @@ class HappensBefore:
                 if not graph.has_edge(*ends):
                     graph.add_edge(*ends, reason="message (guessed)", guessed=True)
         return graph
-
-
-def _describe_nodes(trace: Trace) -> list[dict[str, Any]]:
-    """Returns each event's attributes. GraphML has no nulls, lists or control characters."""
-    kinds = [kind.label for kind in Kind]
-    events = zip(trace.process.tolist(), trace.run_seq.tolist(), trace.kind.tolist(), strict=True)
-    nodes = [
-        {"row": row, "process": trace.processes[process], "seq": seq, "kind": kinds[kind]}
-        for row, (process, seq, kind) in enumerate(events)
-    ]
-    for name in NODE_FIELDS:
-        if name not in trace:
-            continue
-        for node, value in zip(nodes, trace.columns[name].to_arrow().to_pylist(), strict=True):
-            if isinstance(value, list | str):
-                node[name] = clean(str(value))
-            elif value is not None:
-                node[name] = value
-    return nodes
