@@ -7,6 +7,7 @@ from __future__ import annotations
 import csv
 import io
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pyarrow as pa
@@ -113,3 +114,24 @@ def test_the_result_of_a_query_has_no_formula(
         and {row[1] for row in rows} == {"-1.5"}
     )
     assert unescape(pa.array([row[0] for row in rows])).to_pylist() == FORMULAS
+
+
+@pytest.mark.slow
+def test_long_metadata_fits_the_csv_module_and_comes_back(tmp_path: Path) -> None:
+    plain = read_trace("history-stale-read")
+    # The second piece begins like a formula, and has quotes at its end.
+    notes = "=" * 200_000 + '"' * 100_000
+    trace = replace(plain, run=replace(plain.run, other={"notes": notes}))
+    path = tmp_path / "run.csv"
+    exports()["tracekit-csv"].write(trace, path)
+    with path.open(newline="", encoding="utf-8") as file:
+        rows = list(csv.DictReader(file))
+    assert len(rows) == len(trace)
+
+    with path.open("w", newline="", encoding="utf-8") as file:
+        writer = csv.DictWriter(file, sorted(rows[0]))
+        writer.writeheader()
+        writer.writerows(rows)
+    again = read_trace(path)
+    assert again.run.other["notes"] == notes
+    assert not any("metadata" in name for name in again.columns)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import BinaryIO, cast
 
@@ -24,27 +25,31 @@ from tracekit.trace.parquet import to_table
 from tracekit.trace.provenance.accounts import Account, TemplateUse, original_accounts
 from tracekit.trace.run import EXCERPT
 from tracekit.trace.schema import Type
-from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, Trace, metadata_of
+from tracekit.trace.trace import CSV_ESCAPED, Trace, csv_metadata_columns, metadata_of
 from tracekit.vocabulary import domain_fields
 
 LISTS = pa.list_(pa.string())
+MAX_CELL = 131_000
+"""Python's `csv` refuses a cell of over 131,072 characters, so longer metadata takes several."""
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Writes the trace, with its metadata in one cell of the first row.
+    """Writes the trace, with its metadata in the first row.
 
     Vector clocks become JSON objects, other lists JSON arrays. O(bytes).
     """
     nested = {name: _nested(name, column, trace) for name, column in trace.columns.items()}
 
-    metadata = _metadata_cell(trace)
-    if metadata and len(trace):
-        nested[CSV_METADATA] = lambda start, end: pa.array(
-            [None if start else metadata, *[None] * (end - start - 1)], pa.string()
-        )
+    metadata = _spell_metadata(trace)
+    pieces = [metadata[start : start + MAX_CELL] for start in range(0, len(metadata), MAX_CELL)]
+    if len(trace):
+        nested |= {
+            name: partial(_in_first_row, piece)
+            for name, piece in zip(csv_metadata_columns(), pieces, strict=False)
+        }
 
     is_escaped = CSV_ESCAPED in nested or any(
-        map(spreadsheet.has_formulas, _strings(trace, metadata))
+        map(spreadsheet.has_formulas, _strings(trace, pieces))
     )
     if is_escaped:
         nested[CSV_ESCAPED] = lambda start, end: pa.nulls(end - start, pa.string())
@@ -73,16 +78,20 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     return ()
 
 
-def _strings(trace: Trace, metadata: str) -> Iterator[pa.Array]:
+def _in_first_row(text: str, start: int, end: int) -> pa.Array:
+    return pa.array([None if start else text, *[None] * (end - start - 1)], pa.string())
+
+
+def _strings(trace: Trace, metadata: list[str]) -> Iterator[pa.Array]:
     """Yields the distinct strings that the file will hold."""
-    yield pa.array([*trace.processes, *trace.columns, metadata], pa.string())
+    yield pa.array([*trace.processes, *trace.columns, *metadata], pa.string())
     for column in trace.columns.values():
         inside = column if isinstance(column, Column) else column.items
         members = [inside] if isinstance(inside, Column) else inside.values()
         yield from (member.texts for member in members if member.texts is not None)
 
 
-def _metadata_cell(trace: Trace) -> str:
+def _spell_metadata(trace: Trace) -> str:
     """Returns the metadata that a verdict can depend on, or an empty string if there is none."""
     metadata = metadata_of(trace)
     names = ["tracekit.run", "tracekit.set_aside"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Set
@@ -766,6 +767,13 @@ def _with_declarations(trace: Trace, inside: NDArray[np.bool_]) -> Trace:
             source[first] = earlier[-1] if len(earlier) else first
         columns[name] = columns[name].take(source)
     return replace(trace, columns=columns)
+
+
+def csv_metadata_columns() -> Iterator[str]:
+    """Yields the names of the columns that hold a CSV file's metadata, one piece in each."""
+    yield CSV_METADATA
+    for number in itertools.count(2):
+        yield f"{CSV_METADATA}_{number}"
 
 
 def metadata_of(trace: Trace) -> dict[str, str]:

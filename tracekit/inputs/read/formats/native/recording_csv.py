@@ -8,8 +8,9 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from functools import partial
+from itertools import takewhile
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import orjson
@@ -73,6 +74,7 @@ from tracekit.trace.trace import (
     SAME_LINE,
     VALUE_SPELLING,
     Trace,
+    csv_metadata_columns,
 )
 from tracekit.trace.values.long_integers import digit_columns, may_be_rounded
 from tracekit.vocabulary import domain_fields, find_field
@@ -183,9 +185,9 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
     columns = {name: column for of_field in built for name, column in of_field.items()}
     columns.pop(CSV_ESCAPED, None)
-    notes = columns.pop(CSV_METADATA, None)
-    if isinstance(notes, Column):
-        _read_metadata(notes, lines, metadata)
+    pieces = [columns.pop(name) for name in takewhile(columns.__contains__, csv_metadata_columns())]
+    if pieces:
+        _read_metadata(cast(list[Column], pieces), lines, metadata)
     _skip_values(problems, lines, rejects)
     processes, vectors = build_columns(clocks, metadata.processes, columns["process"], str(path))
     columns |= vectors
@@ -259,14 +261,16 @@ def _skip_values(problems: dict[str, list[tuple[int, str]]], lines: Int64, rejec
         found.clear()
 
 
-def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
-    """Reads what ``convert`` notes in a column of its own if the verdict depends on it."""
+def _read_metadata(pieces: list[Column], lines: Int64, metadata: Metadata) -> None:
+    """Reads what ``convert`` notes in columns of its own if the verdict depends on it."""
+    cells = pieces[0]
     has_text = cells.filled
     if cells.texts is not None:  # Some programs quote every cell, even an empty one.
         has_text = has_text & (cells.array != cells.code(""))
     for row in np.flatnonzero(has_text).tolist():
+        text = "".join(str(piece.at(row) or "") for piece in pieces)
         try:
-            metadata.begin(dict(orjson.loads(str(cells.at(row)))), int(lines[row]))
+            metadata.begin(dict(orjson.loads(text)), int(lines[row]))
         except (ValueError, TypeError):
             raise TracekitError(
                 "TK107",
@@ -279,7 +283,7 @@ def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
 
 def _type(name: str) -> Type | None:
     field = find_field(name)
-    if name in (CSV_METADATA, VALUE_SPELLING) or name.endswith(DIGITS):
+    if name == VALUE_SPELLING or name.startswith(CSV_METADATA) or name.endswith(DIGITS):
         return Type.TEXT
     if field is None:
         return None
