@@ -133,3 +133,22 @@ def test_a_draft_counts_only_if_it_decides(container):
     assert judge_calls([("write", 1), ("write", 2), ("read", 1)]).exit_code == 1
     unclear = [(op, f"{op}{at}") for at, op in enumerate(["write", "read"] * 8)]
     assert judge_calls(unclear).exit_code == 0
+
+
+@pytest.mark.parametrize(("header", "whole", "wide", "code"), [
+    ("order_id,message", "7,charged", "7,charged, after a retry", 1),
+    ("order_id,message", "7,charged", "8,charged, after a retry", 0),
+    ("order_id;message", "7;charged", "7;charged; again; and again", 1),
+    ("shop,order_id,event,note", "north,7,charged,ok", "north,7,charged,late, sorry", 1),
+    (",order_id,message", "0,7,charged", "1,7,charged, after a retry", 1),
+    ("item,order_id,message", "red,7,charged", "red, large,7,charged", 3),
+    ("item,size,order_id,message", "red,1,2,charged", "red, large,2,3,charged", 3),
+    ("price,order_id,message", "1.5,7,charged", "12,7,8,charged", 3),
+    ("order_id,message", "7,charged", "7,000,charged", 3),
+    ("item,order_id,message", "red,7,charged", '"a,7",charged', 3),
+])  # fmt: skip
+def test_a_row_with_a_stray_delimiter_keeps_its_id_if_no_other_split_fits(
+    header, whole, wide, code
+):
+    Path("run.csv").write_text(f"{header}\n{whole}\n{wide}\n")
+    assert judge("run.csv", "charged at most once").exit_code == code

@@ -112,16 +112,25 @@ class Findings:
             return f"has both {self.first.name} and {second}", sorted([row, *partners[:1]])
         if form is Form.AT_MOST_ONCE:
             return self._count_repeats(np.sort(concat(partners, row))), [partners[0], row]
-        if form is Form.ONLY_AFTER and len(later):
-            return f"{has_step}{self._measure(row, later[0])} before {second}", [later[0], row]
         if form is Form.ONLY_AFTER:
-            return f"{has_step} without an earlier {second}", [row]
+            too_late = concat(later, self._keep_below(partners, row))
+            if not len(too_late):
+                return f"{has_step} without an earlier {second}", [row]
+            delay = self._measure(row, too_late[0])
+            return f"{has_step}{delay} before {second}", [too_late[0], row]
         if self.rule.within_ns is None:
             return f"{has_step} without a later {second}", [row]
         overdue = f"{has_step} without {second} within {duration(self.rule.within_ns)}"
         if len(later) and (delay := self._measure(row, later[0])):
             return f"{overdue}; it came after{delay}", [row, later[0]]
         return overdue, [row]
+
+    def _keep_below(self, rows: Int64, row: int) -> Int64:
+        """Returns those of some rows whose lines are further down in the file of another."""
+        file = self.journal.file
+        rank = self.journal.rank
+        below: Int64 = rows[(file[rows] == file[row]) & (rank[rows] > rank[row])]
+        return below
 
     def _count_repeats(self, rows: Int64) -> str:
         times = "twice" if len(rows) == 2 else f"{len(rows):,} times"
@@ -134,7 +143,7 @@ class Findings:
 
     def _measure(self, earlier: int, later: int) -> str:
         gap = int(self.journal.times[later] - self.journal.times[earlier])
-        return f" {duration(gap)}" if gap and self.journal.is_timed[later] else ""
+        return f" {duration(gap)}" if gap > 0 and self.journal.is_timed[later] else ""
 
     def _name_writer(self, row: int) -> str:
         return self.journal.writers[int(self.journal.writer[row])]

@@ -62,6 +62,7 @@ class ServiceLog:
     is_torn: whether the last line lacks its line feed.
     losses: describes what is known to be missing, if anything is.
     lacks_wording: whether the events were made from lines whose other words are gone.
+    file: what it shares with the logs whose lines are numbered with its own, if any are.
     """
 
     writer: str
@@ -76,6 +77,7 @@ class ServiceLog:
     losses: str = ""
     lacks_wording: bool = False
     cells: LogCells | None = None
+    file: str = ""
 
     @cached_property
     def is_in_order(self) -> bool:
@@ -102,6 +104,8 @@ class Journal:
     Attributes
     ----------
     log, position: where each row comes from.
+    file: a code for each row's file.
+    rank: each row's position if the files are read one after another, from top to bottom.
     messages: the texts of `ServiceLog.table`.
     texts, times, parents, events: see `ServiceLog`. Parents are rows.
     """
@@ -110,6 +114,8 @@ class Journal:
     logs: Sequence[ServiceLog]
     log: Int64
     position: Int64
+    file: Int64
+    rank: Int64
     messages: pa.Array
     texts: pa.Array
     times: Int64
@@ -118,12 +124,16 @@ class Journal:
 
     @classmethod
     def merge(cls, logs: Sequence[ServiceLog]) -> Journal:
-        """Merges logs by time. Each one that is in order keeps its order."""
+        """Merges logs by time. Each one that is in order keeps its order, and so do a file's ties."""
         sizes = np.array([len(log.table) for log in logs], np.int64)
         times = _join(
             [np.maximum.accumulate(log.times) if log.is_in_order else log.times for log in logs]
         )
-        order = np.argsort(times, kind="stable")
+        file = np.repeat(_number_files(logs), sizes)
+        numbers = _join([np.maximum.accumulate(log.table.numbers) for log in logs])
+        as_written = np.argsort((file << 33) + numbers, kind="stable")
+        rank = np.argsort(times[as_written], kind="stable")
+        order = as_written[rank]
         log = np.repeat(np.arange(len(logs)), sizes)[order]
         start = (np.cumsum(sizes) - sizes)[log]
 
@@ -136,6 +146,8 @@ class Journal:
             logs=logs,
             log=log,
             position=order - start,
+            file=file[order],
+            rank=rank,
             messages=messages,
             texts=texts,
             times=times[order],
@@ -213,6 +225,14 @@ class Journal:
     def quote(self, row: int) -> str:
         """Returns a row's text without its timestamp."""
         return as_quoted(self.logs[int(self.log[row])].table.message(self.position[row]))
+
+
+def _number_files(logs: Sequence[ServiceLog]) -> Int64:
+    """Returns, for each log, the index of the first one that is in its file."""
+    firsts: dict[str | int, int] = {}
+    return np.array(
+        [firsts.setdefault(log.file or at, at) for at, log in enumerate(logs)], np.int64
+    )
 
 
 def _join(columns: Sequence[Int64 | Bool]) -> Int64:

@@ -147,11 +147,25 @@ class Judge:
         self.findings.note(rests_on=order.assumptions)
         if self.rule.form is Form.ONLY_AFTER:
             is_broken = ~order.has_earlier()
-            return is_broken, [*self._doubt_absence(order, is_broken), *self._doubt_start(order)]
-        if self.rule.within_ns is not None and order.untimed:
-            self.findings.block_pass(order.untimed)
-        is_broken = ~order.has_later(self.rule.within_ns)
-        return is_broken, [*self._doubt_absence(order, is_broken), *self._doubt_end(order)]
+            of_extent = self._doubt_start(order)
+        else:
+            if self.rule.within_ns is not None and order.untimed:
+                self.findings.block_pass(order.untimed)
+            is_broken = ~order.has_later(self.rule.within_ns)
+            of_extent = self._doubt_end(order)
+        doubts = [*self._doubt_absence(order, is_broken), *of_extent]
+        if self.settings.order is None:
+            reversed_rows = self._doubt_coarse_times(order, is_broken)
+            return is_broken | reversed_rows.applies, [reversed_rows, *doubts]
+        return is_broken, doubts
+
+    def _doubt_coarse_times(self, order: Order, is_broken: Bool) -> DoubtedLines:
+        """Finds the rows that would obey the rule only because the table's times are rounded."""
+        needs_earlier = self.rule.form is Form.ONLY_AFTER
+        is_reversed = order.is_reversed_in_table(self.rule.within_ns, needs_earlier=needs_earlier)
+        text = "the times are rounded, and a service may have logged its step late"
+        advice = "--order lines, if the rows are in the order of the steps; otherwise --order times"
+        return DoubtedLines(is_reversed & ~is_broken, Statement(Why.ORDER_UNKNOWN, text), advice)
 
     # A step that is there twice
 
@@ -265,7 +279,7 @@ class Judge:
         opening = self.stories.shapes.codes[firsts]
         begins_as_usual = opening == np.bincount(opening).argmax()
         begins_as_usual &= ~isin(firsts, self.lines.rows)
-        if len(self.journal.logs) > 1:  # A worker may log before the producer does.
+        if not order.has_one_log:  # A worker may log before the producer does.
             begins_as_usual &= self.journal.times[firsts] > self.journal.times[0] + order.slack_ns
         longest = (self.stories.mentions.lasts.rows - firsts).max()
         is_logged: Bool = begins_as_usual | (firsts - firsts.min() > longest)

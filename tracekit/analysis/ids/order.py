@@ -6,6 +6,8 @@
 This job was not received before it was queued: the producer logged after it had sent it. So the
 order of one log is exact, but between logs, lines that are close in time count as being in either
 order. As the journal is sorted by time, each question is a count within a range of rows.
+
+With ``--order lines``, the order of a whole file is exact, even if several services share it.
 """
 
 from __future__ import annotations
@@ -36,6 +38,7 @@ class Order:
     Attributes
     ----------
     slack_ns: how far the lines of different logs may seem out of order.
+    has_one_log: whether all lines of the journal count as one log.
     """
 
     def __init__(
@@ -56,21 +59,34 @@ class Order:
         self._resolution_ns = max(log.resolution_ns for log in self._logs)
         self.slack_ns = self._resolution_ns + (self._skew_ns or LOGGING_DELAY_NS)
 
-        # A strand is the lines of one id whose order is exact.
-        is_in_order = journal.spread([log.is_in_order for log in journal.logs])[rows] > 0
-        is_in_order &= declared != "times"
-        self._is_exact = len(self._logs) == 1 and is_in_order.all()
-        log = np.where(is_in_order, journal.log[rows], len(journal.logs) + rows)
+        # A strand is the lines of one id whose order is exact. It is that of their ranks.
+        if declared == "lines":
+            log_of_row, ranks = journal.file, journal.rank[rows]
+            is_in_order = np.ones(len(rows), np.bool_)
+        else:
+            log_of_row, ranks = journal.log, rows
+            is_in_order = journal.spread([log.is_in_order for log in journal.logs])[rows] > 0
+            is_in_order &= declared != "times"
+        self.has_one_log = log_of_row.min() == log_of_row.max()
+        log = np.where(is_in_order, log_of_row[rows], len(journal.logs) + rows)
+        self._is_exact = is_in_order.all() and log.min() == log.max()
         _, strands = factorize(concat(lines.ids, partners.ids) << ROW_BITS | log)
         self._strands = strands[: len(lines)]
-        self._by_strand = np.sort(strands[len(lines) :] << ROW_BITS | partners.rows)
+        self._ranks = ranks[: len(lines)]
+
+        by_row = strands[len(lines) :] << ROW_BITS | partners.rows
+        by_rank = strands[len(lines) :] << ROW_BITS | ranks[len(lines) :]
+        sorting = np.argsort(by_row)
+        self._by_strand = by_row[sorting]
+        self._partner_ranks = by_rank[sorting]
         self._by_id = partners.ids << ROW_BITS | partners.rows
         self._times = journal.times[lines.rows]
 
     def has_earlier(self) -> Bool:
         """Returns which lines have a partner before them."""
+        is_above = _count(np.sort(self._partner_ranks), self._strands, 0, self._ranks) > 0
         latest = self._find_row_after(self.slack_ns)
-        return self._in_own_log(0, self.lines.rows) | self._in_comparable_log(0, latest)
+        return is_above | self._in_comparable_log(0, latest)
 
     def has_later(self, within_ns: int | None) -> Bool:
         """Returns which lines have a partner after them, and not later than a deadline."""
@@ -79,9 +95,38 @@ class Order:
             own_stop = self._find_row_after(within_ns + self._resolution_ns)
             other_stop = self._find_row_after(within_ns + self.slack_ns)
         earliest = self._find_row_after(-self.slack_ns - 1)
-        return self._in_own_log(self.lines.rows + 1, own_stop) | self._in_comparable_log(
-            earliest, other_stop
-        )
+        return self._is_below(own_stop) | self._in_comparable_log(earliest, other_stop)
+
+    def _is_below(self, stop: Int64) -> Bool:
+        """Returns which lines have a partner of a higher rank in their strand, before a row."""
+        highest_so_far = concat(-1, np.maximum.accumulate(self._partner_ranks))
+        passed = np.searchsorted(self._by_strand, self._strands << ROW_BITS | stop)
+        is_below: Bool = highest_so_far[passed] > self._strands << ROW_BITS | self._ranks
+        return is_below
+
+    def is_reversed_in_table(self, within_ns: int | None, *, needs_earlier: bool) -> Bool:
+        """Returns which lines of a table lack their partner both by its rows and by its times.
+
+        Times in whole seconds give a second of slack, which must not excuse such a line.
+        """
+        is_in_table = self.journal.spread([bool(log.cells) for log in self.journal.logs]) > 0
+        if self._is_exact or not is_in_table.any():
+            return np.zeros(len(self.lines), np.bool_)
+        by_rows = Order(self.journal, self.lines, self.partners, self._skew_ns, "lines")
+        tolerance_ns = self._skew_ns or LOGGING_DELAY_NS
+        start: Int64 | int = 0
+        stop: Int64 | int = len(self.journal)
+        if needs_earlier:
+            fits_rows = by_rows.has_earlier()
+            stop = self._find_row_after(tolerance_ns)
+        else:
+            fits_rows = by_rows.has_later(within_ns)
+            start = self._find_row_after(-tolerance_ns - 1)
+            if within_ns is not None:
+                stop = self._find_row_after(within_ns + self.slack_ns)
+        fits_times = _count(self._by_id, self.lines.ids, start, stop) > 0
+        is_reversed: Bool = is_in_table[self.lines.rows] & ~fits_rows & ~fits_times
+        return is_reversed
 
     def has_unordered(self) -> Bool:
         """Returns which lines have a partner in a log whose times cannot be compared with theirs."""

@@ -43,6 +43,7 @@ TEXT = pa.large_string()
 
 
 class _File(NamedTuple):
+    name: str
     writer: str
     rows: OpenLog
     is_torn: bool
@@ -78,7 +79,8 @@ def _open_files(trace: Trace, paths: Sequence[Path], pers: Sequence[Per]) -> Ite
     for path, name in name_apart(paths).items():
         if not is_text(path):
             rows = open_parquet_log(path, name, pers)
-            yield _File(writers[str(path)], _of_own_run(rows, trace), is_torn=False, losses="")
+            rows = _of_own_run(rows, trace)
+            yield _File(name, writers[str(path)], rows, is_torn=False, losses="")
             continue
         torn_line = _find_torn_line(path)
         if has_runs:
@@ -89,7 +91,7 @@ def _open_files(trace: Trace, paths: Sequence[Path], pers: Sequence[Per]) -> Ite
             rows = open_text_log(text, pers)
             writer = writers[str(path)] if log == name else log.removesuffix(f" in {name}")
             if rows.lines:
-                yield _File(writer, rows, rows.lines.numbers[-1] == torn_line, text.losses)
+                yield _File(name, writer, rows, rows.lines.numbers[-1] == torn_line, text.losses)
 
 
 def _of_own_run(rows: OpenLog, trace: Trace) -> OpenLog:
@@ -138,6 +140,7 @@ def _split_by_writer(file: _File, times: Int64) -> Iterator[ServiceLog]:
             end_ns=int(times.max() if ends_together else times[own].max()),
             losses=file.losses,
             is_torn=file.is_torn and own[-1] == len(table) - 1,
+            file=file.name,
         )
 
 
@@ -212,6 +215,7 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
             losses=losses,
             lacks_wording=lacks_wording,
             end_ns=int(times[own].max()) - longest,
+            file=file if lacks_wording else "",
         )
 
 

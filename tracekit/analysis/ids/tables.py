@@ -23,6 +23,7 @@ import pyarrow.compute as pc
 
 from tracekit.analysis.ids.journal import LogCells
 from tracekit.analysis.ids.per import Per, append_pairs, spell_key
+from tracekit.analysis.ids.wide_rows import recover_ids
 from tracekit.base.arrays import Int64, combine_codes, concat, unique
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
@@ -38,7 +39,6 @@ from tracekit.inputs.read.records import finding
 from tracekit.inputs.read.records.roles import list_times, names_own_time, unit_of
 from tracekit.inputs.read.records.table import SAMPLE, RecordTable, as_ids
 from tracekit.inputs.read.tables.as_text import as_json_lines
-from tracekit.inputs.read.tables.dialect import DELIMITERS
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.order.precedence.real_time import Direction, direction_of_steps
 from tracekit.trace.columns import matching
@@ -135,7 +135,7 @@ def _read_csv(rows: finding.Rows, header: finding.Header, at: str) -> RecordTabl
             f"{name}.{n}" if n else name for name, n in zip(header.names, repeats, strict=True)
         ]
         written = rows.texts[header.row].as_py()
-        renamed = max(DELIMITERS, key=written.count).join(f'"{name}"' for name in names)
+        renamed = header.delimiter.join(f'"{name}"' for name in names)
         rows = rows._replace(texts=pc.if_else(pc.equal(rows.texts, written), renamed, rows.texts))
         header = header._replace(names=names)
     return finding.read_csv_records(rows, header, (), at)
@@ -201,8 +201,17 @@ def _name_cells(texts: pa.Array, cells: LogCells, keys: Sequence[str]) -> pa.Arr
             is_spelled_out = records.is_json and name not in records.names
             is_spelled_out |= not records.is_csv and name.isidentifier()
             if not is_spelled_out and spelling.fullmatch(name.replace(" ", "_")):
-                pairs.append((key, as_ids(cells.column(name)).texts().cast(TEXT)))
+                pairs.append((key, _read_ids(texts, cells, name)))
     return append_pairs(texts, pairs)
+
+
+def _read_ids(texts: pa.Array, cells: LogCells, column: str) -> pa.Array:
+    ids = as_ids(cells.column(column)).texts().cast(TEXT)
+    is_damaged = cells.records.is_damaged[cells.rows]
+    if column not in cells.records.header or not is_damaged.any():
+        return ids
+    recovered = recover_ids(cells.records, column, texts.filter(is_damaged))
+    return pc.replace_with_mask(ids, is_damaged, recovered.texts().cast(TEXT))
 
 
 def _spell_times(cells: LogCells, name: str) -> pa.Array:

@@ -47,6 +47,7 @@ class Header(NamedTuple):
 
     row: int
     names: list[str]
+    delimiter: str = ","
 
     def has_any(self, paths: Collection[str]) -> bool:
         """Whether it has the column that one of the paths starts with, in any spelling."""
@@ -169,9 +170,9 @@ def _list_possible_headers(texts: pa.Array) -> Iterator[tuple[Header, bool]]:
             or len(cells) in widths[:3]
             or has_final_delimiter(below, delimiter, len(cells))
         ):
-            yield Header(row, cells), True
+            yield Header(row, cells, delimiter), True
         elif len(cells) in widths or '"' in below[0]:  # A cell may have line breaks.
-            yield Header(row, cells), False
+            yield Header(row, cells, delimiter), False
 
 
 def read_csv_records(lines: Rows, header: Header, names: Collection[str], at: str) -> RecordTable:
@@ -191,6 +192,8 @@ def read_csv_records(lines: Rows, header: Header, names: Collection[str], at: st
     prose = [line for some in ledger.doubtful for line in some]
     records.is_damaged = is_skipped & ~isin(numbers, prose)
     records.is_layout = ~records.is_record & ~is_skipped & (numbers >= numbers[header.row])
+    records.header = header.names
+    records.delimiter = header.delimiter
     return records
 
 

@@ -44,6 +44,7 @@ class RecordTable:
     names: the outermost columns.
     is_damaged: which of the other rows look like a record that could not be read.
     is_layout: which are part of the table all the same, as the rest of a long cell is.
+    header, delimiter: how the rows of a CSV file are split.
     """
 
     def __init__(self, table: LogTable, names: Collection[str], is_record: Bool) -> None:
@@ -52,6 +53,8 @@ class RecordTable:
         self.is_record = is_record
         self.is_damaged = np.zeros(len(is_record), np.bool_)
         self.is_layout = np.zeros(len(is_record), np.bool_)
+        self.header: list[str] = []
+        self.delimiter = ""
         self._cells: dict[str, Values] = {}
 
     def __len__(self) -> int:
