@@ -89,3 +89,20 @@ def test_each_way_of_describing_is_accused_only_of_what_one_test_shows(system, h
     if system in BY_FILE:
         templates = [f"{{process}}.log ... {template}" for template in templates]
     assert (VIOLATED in assert_law(texts, templates, "subtests")) == has_bug
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("terms", "ending", "is_offered"), [
+    ("1 1", "PASS", True),
+    ("1 2 1", "FAIL", True),
+    ("1 2 2", "FAIL", False),
+])  # fmt: skip
+def test_new_run_is_offered_if_one_test_may_have_several_clusters(terms, ending, is_offered):
+    lines = [f"n{number} leads term {term}" for number, term in enumerate(terms.split())]
+    lines.insert(-1, "starting 3 servers")
+    text = "\n".join(["=== RUN   TestElect", *lines, f"--- {ending}: TestElect (0.10s)", ""])
+    leader = "{process} leads term {term} => leader"
+    code, answer = analyze(text, [leader])
+    advice = "starting {} servers => new-run"
+    assert (code, advice in answer) == (VIOLATED, is_offered)
+    assert analyze(text, [leader, advice])[0] == HOLDS

@@ -150,9 +150,11 @@ def conclude(
         results = [advise_next_lines(result, execution.trace) for result in results]
     is_violated = any(result.violations for result in results)
     if is_violated and execution.trace.run.is_described and execution.trace.outline is None:
+        from tracekit.analysis.verdicts.clusters import offer_new_run
         from tracekit.analysis.verdicts.slips import suspect_description
 
         results = [suspect_description(result, execution.trace) for result in results]
+        results = offer_new_run(results, execution.trace)
     accounts = note_unclaimed(request, execution, results)
     if request.monitors:
         accounts = tuple(map(without_unread_fields, accounts))

@@ -231,3 +231,19 @@ def test_a_failure_of_python_is_stated_once_and_changes_no_exit_code(line):
     assert described.count("shelf 3 is empty") == 1
     assert "STUCK" not in described
     assert verdict(*QUESTIONS["leaders"]) == HOLDS
+
+
+def test_pytest_ids_with_brackets_and_other_letters_are_tests():
+    ids = ["[1, 2]", "[[1], [2]]", "a] b", "[a", "{'x': [1]}", "[1] [2]"]
+    Path("test_ids.py").write_text(
+        "import itertools, pytest\n"
+        "numbers = itertools.count()\n"
+        f"@pytest.mark.parametrize('rows', {ids!r})\n"
+        "def test_größe(rows):\n"
+        "    print(f'n{next(numbers)} leads term 1 [ok]')\n",
+        "utf-8",
+    )
+    record("pytest -v -s test_ids.py")
+    assert verdict("--line", LEADER) == UNKNOWN
+    assert verdict("--line", LEADER, "--separate-tests") == HOLDS
+    assert tracekit.analyze("run.log", lines=[LEADER], join=True).trace.events == len(ids)

@@ -103,12 +103,25 @@ def test_the_statements_of_transactions_are_read_both_ways():
     ('a got "" is=MISS / a got 0 is=404 / a got -1 is=404 / a put 1 / a got 1 is=200', HOLDS),
     ("a put 0 / a got 0 is=404", VIOLATED),
     ("a put 0 / a got 0 is=MISS / a got 0 is=HIT", UNKNOWN),
-    ("a put 1 / a got 1 is=200 / a put nil / a got nothing is=404", UNKNOWN),
+    ("a put 1 / a got 1 is=200 / a put nil / a got nothing is=404", HOLDS),
+    ("a put 1 / a got 1 is=200 / a got nothing is=404", VIOLATED),
+    ("a put 1 / a got 1 is=200 / a got 1 is=MISS", HOLDS),
+    ("a put 1 / a got 1 is=missing", HOLDS),
 ])  # fmt: skip
-def test_a_miss_replaces_only_a_filler(log, right):
+def test_a_miss_keeps_a_value_only_in_a_cache_or_as_data(log, right):
     assert verdict(log, *CACHED) == right
 
 
 @pytest.mark.slow
 def test_a_write_that_misses_a_cache_hides_no_stale_read():
     assert verdict(overwrite("HIT", "MISS"), PUT, GET) == UNKNOWN
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("body", ["Not Found", '{"detail":"no such key"}'])
+@pytest.mark.parametrize(("time", "right"), [("10:00:01", HOLDS), ("10:00:09", VIOLATED)])
+def test_a_client_that_gets_only_misses_reads_nil(body, time, right):
+    logs = {"a.log": "10:00:05.000 a PUT red -> 200", "b.log": f"{time}.000 b GET -> 404 {body}"}
+    put = "{process} PUT {value} -> {status} => write took=0"
+    get = "{process} GET -> {status} {value...} => read took=0"
+    assert verdict(logs, put, get) == right

@@ -20,6 +20,10 @@ MARGIN = f"(?:{CI_TIME} ?)?"
 END = r"[ \t\r]*$"
 UNITTEST = r"(?:test\w*|setUp\w*|tearDown\w*) \(\w+\.[\w.]+\)|\w+ \(unittest\.[\w.]+\)"
 PYTEST_COUNT = r"\d+ (?:passed|failed|errors?|skipped|x?passed|xfailed|deselected|warnings?)"
+PYTEST_NAME = r"(?:[\w:]|[^\x00-\x7f])+"
+PYTEST_ID = r"\[(?:[^\[\]]|\[(?:[^\[\]]|\[[^\[\]]*\])*\])*\]|\[.*?\]"
+"""Matches a test's parameters, such as ``[[1, 2]]``. Output may follow them on their line, so they
+end where their brackets balance, or failing that at the first one before a space."""
 HEADERS = {
     "go": rf"=== RUN +(\S+){END}",
     "go resumes": rf"=== CONT +(\S+){END}",
@@ -32,7 +36,7 @@ HEADERS = {
     "course": rf"Test \(\d[A-D]?\): (.+)\.\.\.{END}",
     "course step": rf"Test: (.+)\.\.\.{END}",
     "course ends": rf" +\.\.\. (Passed)(?: --.*)?{END}",
-    "pytest": rf"[\w./\\-]+\.py::([\w:]+(?:\[[^\]]*\])?)(?: |{END})",
+    "pytest": rf"[\w./\\-]+\.py::({PYTEST_NAME}(?:{PYTEST_ID})?)(?: |{END})",
     "pytest report": rf"_+ ((?:\w+\.)?test\w*(?:\[.*\])?) _+{END}",
     "pytest capture": rf"-+ Captured (\w+) \w+ -+{END}",
     "unittest": rf"(test\w*) \(\w+\.[\w.]+\)(?: \.\.\. |{END})",
@@ -114,7 +118,7 @@ ALL_PASS = "^PASS$|" + at_start(
 )
 PROGRESS = at_start(
     r"(?:FAIL|FAILED|ERROR)$|exit status \d+$|=== (?:RUN|PAUSE|CONT|NAME) |Test(?: \(\w+\))?: ",
-    r"\S+\.py(?:::\S+)? (?:[A-Z]+|[.sFEx]+) +\[ *\d+%\]$|FAILED \(\w+=\d",
+    r"\S+\.py(?:::.+)? (?:[A-Z]+|[.sFEx]+) +\[ *\d+%\]$|FAILED \(\w+=\d",
     *(
         SORTS[sort]
         for sort in ("pytest heading", "pytest report", "pytest capture", "unittest ends")

@@ -21,6 +21,7 @@ from tracekit.english.outcomes import (
     NOT_SERVED,
     Meaning,
     find_meaning,
+    is_success_of_call,
     sounds_like_failure,
     split_label,
 )
@@ -44,6 +45,7 @@ MAX_CODES = 20
 MAX_WORD = 40
 _NUMBERED = r"(?i)^(?:\W?\pL?|\S*[=:]|[\da-f-]*)\d[\da-f.-]*\W?$"
 """Matches a number, a version such as ``v17``, or a hash."""
+_SAYS_NOT_FOUND = r"(?i)not.?(?:found|exist)|no.?such"
 
 
 def label_outcomes(batch: Batch, description: Description, batches: Sequence[Batch]) -> Values:
@@ -66,7 +68,7 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
         is_error = description.is_error(batch.clause, name)
         own = words.map(partial(_label, stated, is_error=is_error, states_nil=states_nil))
         if name in description.status_names(batch.line, batch.clause):
-            own = _keep_values_of_misses(own, batch)
+            own = _keep_values_of_misses(own, batch, name, batches)
         # Of `status=200 error=timeout`, the word that is not a success counts.
         labels = labels.only(~has_meaning(labels, Meaning.OK)).or_else(own).or_else(labels)
     return labels.without_unused()
@@ -87,18 +89,30 @@ def _label(stated: Mapping[str, Meaning], word: str, *, is_error: bool, states_n
     return (_find_stated(stated, word) or meaning).label(_as_pattern(word))
 
 
-def _keep_values_of_misses(labels: Values, batch: Batch) -> Values:
-    """Takes a read for a success if it has a real value beside a word such as ``cache=MISS``."""
+def _keep_values_of_misses(
+    labels: Values, batch: Batch, field: str, batches: Sequence[Batch]
+) -> Values:
+    """Takes a read for a success if it has a real value beside a word such as ``cache=MISS``.
+
+    A field that also holds a success is an outcome, so what follows its ``404`` is an error's text.
+    """
     misses = [label for label in labels.labels if MISSING_KEY.search(split_label(label)[1])]
     values = batch.fields.get("result") or batch.fields.get("value")
     if not misses or values is None:
         return labels
+    statuses = (other.fields[field] for other in batches if field in other.fields)
+    has_success = any(is_success_of_call(word) for words in statuses for word in words.labels)
+    # The log of one client may have no success, although the run has.
+    is_error_text = concat(matching(values.distinct, _SAYS_NOT_FOUND), False)[values.codes]
+    of_cache = labels.among([label for label in misses if split_label(label)[1].lower() == "miss"])
+    keeps_value = of_cache if has_success else of_cache | ~is_error_text
+
     # A response that names no function, but has a value, is that of a read.
     default = Values.constant(batch.clause.verb.constants.get("f", "read"), len(labels))
     is_read = batch.fields.get("f", default).map(str.lower).among(READS)
     is_miss = labels.among(misses) & has_meaning(labels, Meaning.PRESUMED_FAIL)
     has_value = concat(~matching(values.distinct, FILLER), False)[values.codes]
-    return with_meaning(labels, is_read & is_miss & has_value, Meaning.PRESUMED_OK)
+    return with_meaning(labels, is_read & is_miss & has_value & keeps_value, Meaning.PRESUMED_OK)
 
 
 def matches_stated(word: str, pattern: str) -> bool:
