@@ -16,7 +16,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests.support import assertions, checkout, costs, selection, unpacking
+from tests.support import assertions, checkout, costs, selection, sharing, unpacking
 from tests.support.corpora import CORPORA
 from tests.support.strategies import EXAMPLES
 
@@ -61,6 +61,7 @@ def pytest_configure(config: pytest.Config) -> None:
     if costs.FILE in os.environ:
         config.pluginmanager.register(costs)
     config.pluginmanager.register(selection)
+    config.pluginmanager.register(sharing)
     config.pluginmanager.register(unpacking)
 
 

@@ -4,26 +4,20 @@ command line.
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
 import pytest
 
 from tests.support.case_manifests import CASES, FOLDERS
-from tracekit.cli.main import main
+from tests.support.sharing import SharedResults
 
 
 @pytest.mark.sweep(quick=15)
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
-def test_a_case(
-    case: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.chdir(case["folder"])
-    with pytest.raises(SystemExit) as exit_of:
-        main(["analyze", *case["run"], "--format", "json"])
-    assert exit_of.value.code in _each(case["exit"]), case["why"]
-    result = json.loads(capsys.readouterr().out or "{}")
+def test_a_case(case: dict[str, Any], shared: SharedResults) -> None:
+    code, result = shared.result(case)
+    assert code in _each(case["exit"]), case["why"]
     if "events" in case:
         assert result["trace"]["events"] == case["events"]
     for run in result.get("runs") or [result]:
@@ -39,9 +33,7 @@ def test_a_case(
         assert "other" not in codes
         assert "other" not in result["trace"]["set_aside"]["codes"]
     if case.keys() & {"says", "never_says", "max_lines"}:
-        with pytest.raises(SystemExit):
-            main(["analyze", *case["run"]])
-        printed = "".join(capsys.readouterr())
+        printed = "".join(shared.analyze(case)[1:])
         if "max_lines" in case:
             assert len(printed.splitlines()) <= case["max_lines"]
         output = " ".join(printed.split())

@@ -9,7 +9,7 @@ import tomllib
 
 import pytest
 
-from tests.support.manual import ROOT, commands, follow, shell, shows
+from tests.support.manual import ROOT, commands, follow, run_line, shell, shows
 
 pytestmark = pytest.mark.slow
 
@@ -43,7 +43,7 @@ def test_each_command_in_the_readmes_table_finds_a_bug_of_its_subject(tmp_path):
     models = [f"consistency.{model}" for model in ("causal", "eventual", "linearizable")]
     checks = ["clock.vector", *models, "snapshot.chandy-lamport", "raft.commit-current-term"]
     for line, check in zip(lines, checks, strict=True):
-        done = shell(line, tmp_path)
+        done = run_line(line, tmp_path)
         assert done.returncode == 1 and re.search(rf"VIOLATED +{check}\s", done.stdout), done.stdout
     assert "raft-lost-entry" in (tmp_path / "report.html").read_text("utf-8")
 

@@ -4,6 +4,8 @@ seconds.
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from tests.support.manual import ROOT, commands, shell
@@ -23,10 +25,10 @@ SMALLER = {
     "reverse --seeds 1": "reverse --logs 4",
     "planted --seeds 20": "planted --seeds 1",
     "sweep all": "sweep abd",
-    "compare e842680a": "compare HEAD HEAD --only tests/released/stored",
+    "compare e842680a": "compare HEAD HEAD --only SCRATCH",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",
     "/tmp/broken": "/tmp/broken --only etcd-leader-killed",
-    "matrix > docs/reference/mutants.md": "matrix lai-yang --seeds 2 --operations 100 > mutants.md",
+    "matrix > docs/reference/mutants.md": "matrix lai-yang --seeds 2 --operations 100 > SCRATCH/mutants.md",
 }
 
 
@@ -38,11 +40,10 @@ def test_the_page_shows_commands() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", COMMANDS)
-def test_each_command_on_the_page_succeeds(
-    command: str, tmp_path_factory: pytest.TempPathFactory
-) -> None:
+def test_each_command_on_the_page_succeeds(command: str, tmp_path: Path) -> None:
+    sample = ROOT / "sample_traces/history-stale-read.parquet"
+    (tmp_path / "MANIFEST.toml").write_text(f"[[file]]\npath = '{sample}'\n")
     for words, fewer in SMALLER.items():
         command = f"{command}\n".replace(words, fewer).rstrip()
-    command = command.replace("> mutants.md", f"> {tmp_path_factory.mktemp('page')}/mutants.md")
-    done = shell(command, ROOT)
+    done = shell(command.replace("SCRATCH", str(tmp_path)), ROOT)
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"

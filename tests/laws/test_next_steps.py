@@ -9,7 +9,6 @@ import pytest
 
 from tests.support.case_manifests import CASES
 from tracekit.base.statements import Statement, Why
-from tracekit.cli.main import main
 from tracekit.registry import checks
 from tracekit.report.next_steps import next_steps, split_instruction
 from tracekit.results import CheckResult
@@ -24,14 +23,11 @@ PRIVATE_WORD = re.compile(r"\b(?:claim(?:s|ed)?|meanings?|shapes?|excuse[sd]?)\b
 
 
 @pytest.fixture
-def analyze(capsys, monkeypatch):
+def analyze(shared):
     """Runs a case with more options, and gives its exit code and what it printed."""
 
     def run(case, *more, arguments=None):
-        monkeypatch.chdir(case["folder"])
-        with pytest.raises(SystemExit) as exit_of:
-            main(["analyze", *(arguments or case["run"]), *more])
-        return exit_of.value.code, capsys.readouterr().out
+        return shared.analyze(case | {"run": arguments or case["run"]}, *more)[:2]
 
     return run
 

@@ -4,7 +4,6 @@ verdict.
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from dataclasses import replace
 from pathlib import Path
@@ -76,11 +75,8 @@ def test_the_numbers_of_a_sample_agree_with_its_events_and_checks(name):
 @pytest.mark.parametrize(
     "case", [case for case in CASES if case["exit"] == 0][::4], ids=lambda case: case["name"]
 )
-def test_a_case_that_passes_counts_its_rules(case, monkeypatch, capsys):
-    monkeypatch.chdir(case["folder"])
-    with pytest.raises(SystemExit):
-        main(["analyze", *case["run"], "--format", "json"])
-    document = json.loads(capsys.readouterr().out)
+def test_a_case_that_passes_counts_its_rules(case, shared):
+    _, document = shared.result(case)
     for run in document.get("runs", [document]):
         assert_rules_are_counted(run)
 

@@ -13,6 +13,7 @@ from reference_impls.catalogue import designs
 from reference_impls.runtime.reference import declared, plan_of
 from tests.reference.blame import assert_blamed
 from tests.reference.idle import is_only_untested
+from tests.support.selection import Search
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.protocols import NETWORKS, Simulation, protocols
@@ -136,10 +137,14 @@ def section_of_mutants(name: str) -> str:
     return page.partition(f"## {name}\n")[2].partition("\n## ")[0]
 
 
+RETRY_FOR_LONG = ("promise-before-comparing", "trust-digest", "accept-second", "drop-prepared")
+"""Their clients retry for hundreds of thousands of events, and any seed shows their bug."""
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_the_documented_seed_violates_the_bold_check(
-    name: str, mutant: str, tmp_path: Path
+    name: str, mutant: str, tmp_path: Path, search: Search
 ) -> None:
     lines = section_of_mutants(name).splitlines()
     titles, *rows = [line.strip("| ").split(" | ") for line in lines if line.startswith("| ")]
@@ -148,6 +153,8 @@ def test_the_documented_seed_violates_the_bold_check(
 
     path = str(tmp_path / "run.parquet")
     command = ["simulate", name, "--mutant", mutant, "--seed", cells[-1], "-o", path]
+    if mutant in RETRY_FOR_LONG and not search.is_full:
+        command += ["--operations", "100"]
     assert CliRunner().invoke(tracekit_command, command).exit_code == 0
     result = analyze(path, check=[check])
     assert result[check].violations, f"the page is stale: python -m reference_impls.matrix {name}"

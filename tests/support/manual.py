@@ -31,6 +31,9 @@ from difflib import SequenceMatcher
 from itertools import zip_longest
 from pathlib import Path
 from typing import NamedTuple
+from unittest.mock import patch
+
+from tests.support.commands import expand_arguments, run_here
 
 ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r'^```(\w*)(?: title="(.*)")?\n((?:.*\n)*?)```$', re.MULTILINE)
@@ -69,6 +72,15 @@ def shell(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
             text=True,
             timeout=280,
         )
+
+
+def run_line(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
+    """Does what `shell` does, but runs a plain ``tracekit`` command in this process."""
+    arguments = expand_arguments(command, folder)
+    if arguments is None:
+        return shell(command, folder)
+    with patch.dict(os.environ, COLUMNS="100"):
+        return run_here(arguments, folder)
 
 
 def blocks(page: str, language: str) -> list[str]:
@@ -123,7 +135,7 @@ def follow(page: str, folder: Path) -> Iterator[tuple[Command, str]]:
         if kind in PYTHON and following[:2] == (kind, ""):
             continue  # The next block's run includes this one.
         for command in steps:
-            done = shell(command.line, folder)
+            done = run_line(command.line, folder)
             assert command.accepts(done.returncode), (
                 f"{command.line}\nexit code {done.returncode}\n{done.stderr}{done.stdout}"
             )

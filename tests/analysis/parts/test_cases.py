@@ -8,11 +8,12 @@ from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.support.case_manifests import CASES
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=200)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
-def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, monkeypatch, capsys):
+def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, shared, monkeypatch, capsys):
+    whole_code, result = shared.result(case)
+    whole = result.get("runs", [result]) if result else []
     monkeypatch.chdir(case["folder"])
-    whole_code, whole, _ = analyze(capsys, *case["run"])
     events = max((run["trace"]["events"] for run in whole), default=0)
     force_parts(monkeypatch, max(1, round(events / random.Random(case["name"]).uniform(1.5, 5))))
     code, merged, errors = analyze(capsys, *case["run"])

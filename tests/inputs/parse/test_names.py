@@ -72,7 +72,7 @@ def test_no_word_that_a_reader_asks_for_is_a_name(modules):
     assert words.filter(find_unknown(words)).to_pylist() == []
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_a_message_means_the_same_without_its_names(seed):
     texts = draw_messages(seed, 3000)
