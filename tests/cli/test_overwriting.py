@@ -60,6 +60,7 @@ def test_a_pattern_after_report_destroys_no_trace(tracekit, tmp_path):
 @pytest.mark.parametrize("name", WRITERS)
 def test_an_output_is_replaced_by_its_own_kind_and_by_no_other(name, tracekit, tmp_path):
     path = tmp_path / "out"
+    path.touch()
     for _ in range(2):
         assert tracekit(*WRITERS[name].format("out").split()).returncode in (0, 1)
     written = path.read_bytes()

@@ -23,7 +23,7 @@ SMALLER = {
     "--histories 100000": "--histories 30",
     "--seeds 300": "--seeds 2 --operations 30",
     "reverse --seeds 1": "reverse --logs 4",
-    "planted --seeds 20": "planted --seeds 1",
+    "planted --seeds 20": "planted --seeds 1 --log jepsen-edn",
     "sweep all": "sweep abd",
     "compare e842680a": "compare HEAD HEAD --only SCRATCH",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",

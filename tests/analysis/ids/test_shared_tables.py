@@ -1,6 +1,8 @@
 """The order of a table that several services share, against its definition."""
 
 import random
+from functools import partial
+from itertools import product
 from typing import NamedTuple
 
 import pytest
@@ -91,3 +93,15 @@ def test_a_declared_skew_may_explain_rows_that_are_reversed(options, code):
     ]
     result = tracekit.analyze(as_csv(records, "run"), per="order_id", rules=RULES[0], **options)
     assert result.exit_code == code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("container", [as_csv, as_json_lines, as_parquet])
+def test_declared_rows_are_read_from_the_top_although_their_times_fall(container):
+    records = [
+        {"time": f"2026-05-01T10:00:{59 - number}Z", "order_id": name, "event": step}
+        for number, (name, step) in enumerate(product(IDS, ("sent", "paid")))
+    ]
+    analyze = partial(tracekit.analyze, container(records, "run"), per="order_id", complete=True)
+    assert analyze(rules=RULES[0]).exit_code == 0
+    assert analyze(rules=RULES[0], order="lines").exit_code == 1

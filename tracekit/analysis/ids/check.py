@@ -125,7 +125,8 @@ def _is_unasked_draft(trace: Trace, settings: Settings) -> bool:
 
 def _read_stories(trace: Trace, settings: Settings) -> Stories:
     pers = list(map(parse_per, settings.per))
-    stories = Stories(Owners(read_journal(trace, pers), pers), trace)
+    journal = read_journal(trace, pers, as_written=settings.order == "lines")
+    stories = Stories(Owners(journal, pers), trace)
     if settings.join is None:
         _refuse_several_runs(stories)
     return stories

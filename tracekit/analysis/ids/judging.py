@@ -35,6 +35,7 @@ MIN_USUAL = 3
 """A wording is usual if this share of a step's ids have it, and at least this many."""
 COMPLETE = "--complete, if the logs have every line of the run"
 END_LINE = "end that file with a line feed, if its last id is not cut off"
+REPAIR_ROW = "repair that row, whose cells do not fit the header; put a cell with a comma in quotes"
 ANOTHER_PER = (
     "log the id in such lines too, or choose a --per that finds it; if they are another step, "
     "write a longer phrase that leaves them out"
@@ -126,13 +127,18 @@ class Judge:
         if len(step.strays) and not self._can_only_help(step):
             lines = count(len(step.strays), "line")
             text = f"{step.name} is in {lines} without a known id, such as {self._cite(step.strays[0])}"
-            is_torn = step.strays[0] in self.journal.torn_rows
-            block_pass(Statement(Why.FIELD_MISSING, text), END_LINE if is_torn else ANOTHER_PER)
+            block_pass(Statement(Why.FIELD_MISSING, text), self._advise_on_stray(step.strays[0]))
         elif not (step.mentions or may_match_nothing or step.near_spellings):
             text = (
                 f"{step.name} matches no line, so it may be misspelled, or its log may be missing"
             )
             block_pass(Statement(Why.NOTHING_EXAMINED, text))
+
+    def _advise_on_stray(self, row: int) -> str:
+        if row in self.journal.torn_rows:
+            return END_LINE
+        is_damaged = self.journal.ask_tables(lambda table: table.is_damaged & table.is_csv)
+        return REPAIR_ROW if is_damaged[row] else ANOTHER_PER
 
     def _cite(self, row: int) -> str:
         return f"{self.journal.place(row)} ({shorten_line(self.journal.quote(row), MAX_QUOTED)})"
@@ -159,12 +165,22 @@ class Judge:
             return is_broken | reversed_rows.applies, [reversed_rows, *doubts]
         return is_broken, doubts
 
+    @property
+    def _by_lines(self) -> str:
+        """The step that lets the lines decide the order. That option reads a file from the top."""
+        is_newest_first = any(log.table.numbers[0] < 0 for log in self.journal.logs)
+        return (
+            "put the oldest line first and add --order lines"
+            if is_newest_first
+            else "--order lines"
+        )
+
     def _doubt_coarse_times(self, order: Order, is_broken: Bool) -> DoubtedLines:
         """Finds the rows that would obey the rule only because the table's times are rounded."""
         needs_earlier = self.rule.form is Form.ONLY_AFTER
         is_reversed = order.is_reversed_in_table(self.rule.within_ns, needs_earlier=needs_earlier)
         text = "the times are rounded, and a service may have logged its step late"
-        advice = "--order lines, if the rows are in the order of the steps; otherwise --order times"
+        advice = f"{self._by_lines}, if the rows order the steps; otherwise --order times"
         return DoubtedLines(is_reversed & ~is_broken, Statement(Why.ORDER_UNKNOWN, text), advice)
 
     # A step that is there twice
@@ -238,7 +254,7 @@ class Judge:
                 Why.ORDER_UNKNOWN,
                 "the two steps are close, and different processes may have logged them",
             )
-            advice = "--order times, if several processes share a file; otherwise --order lines"
+            advice = f"--order times, if several processes share a file; otherwise {self._by_lines}"
             yield DoubtedLines(is_close, why, advice)
             text = "no time orders the two steps, and the table is newest first or partitioned"
             advice = "export the rows oldest first, or with finer times"

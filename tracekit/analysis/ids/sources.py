@@ -50,8 +50,11 @@ class _File(NamedTuple):
     losses: str
 
 
-def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
-    """Returns all that a run has logged. Raises TracekitError if a file cannot be read whole."""
+def read_journal(trace: Trace, pers: Sequence[Per], *, as_written: bool = False) -> Journal:
+    """Returns all that a run has logged. Raises TracekitError if a file cannot be read whole.
+
+    as_written: read each file from the top, even if its times fall.
+    """
     paths = [path for path in trace.files if is_text(path) or is_plain_parquet(path)]
     logs: list[ServiceLog] = []
     has_spans = "span.name" in trace
@@ -63,6 +66,8 @@ def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
         paths = [path for path in paths if path.name not in with_events or has_log_records(path)]
 
     files = list(_open_files(trace, paths, pers))
+    if as_written:
+        files = [file._replace(rows=file.rows.from_top()) for file in files]
     other_ends = [log.end_ns for log in logs if log.is_timed.all()]
     all_times = on_one_clock([file.rows.lines for file in files], other_ends) if files else []
     for file, times in zip(files, all_times, strict=True):

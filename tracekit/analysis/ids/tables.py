@@ -69,6 +69,10 @@ class OpenLog:
         turned = self.take(np.arange(len(self.lines))[::-1])
         return replace(turned, lines=replace(turned.lines, numbers=-turned.lines.numbers))
 
+    def from_top(self) -> OpenLog:
+        """Undoes `turn_around`, if it was done."""
+        return self.turn_around() if self.lines.numbers[0] < 0 else self
+
 
 def is_plain_parquet(path: Path) -> bool:
     """Whether a file is Parquet with the user's own columns, and not a known kind of recording."""

@@ -152,10 +152,13 @@ class Baseline:
 def read_baseline(path: Path, create: bool = False) -> Baseline:
     """Reads a baseline, or raises TracekitError TK344.
 
-    create: treat a missing file as an empty baseline.
+    create: treat a missing or empty file as an empty baseline.
     """
     try:
-        raw = parse_shallow(json.loads, path.read_bytes())
+        contents = path.read_bytes()
+        if create and not contents.strip():
+            return Baseline(path, [])
+        raw = parse_shallow(json.loads, contents)
     except FileNotFoundError:
         if create:
             return Baseline(path, [])
