@@ -40,7 +40,7 @@ def small(name, folder, size=SMALL):
     return record(name, folder, size / usual)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=17)
 @pytest.mark.parametrize(
     "line",
     [line for line in LINES if line.recording not in ("", SAMPLE)],

@@ -237,7 +237,7 @@ FORMS = [
 ]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("sample", REGISTERS[1:3])
 @pytest.mark.parametrize("form", FORMS)
 def test_a_last_value_that_a_written_one_completes_decides_nothing(form, sample):
@@ -367,7 +367,7 @@ def text_files(case):
 DECIDED = [case for case in CASES if case["exit"] in (HOLDS, VIOLATED) and text_files(case)]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=44)
 @pytest.mark.parametrize("case", DECIDED[::2], ids=lambda case: case["name"])
 def test_a_case_without_its_last_line_feeds_keeps_its_verdict_or_names_them(case, capsys):
     shutil.copytree(case["folder"], ".", dirs_exist_ok=True)
@@ -392,7 +392,7 @@ PATTERNS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("sample", REGISTERS[1:3])
 @pytest.mark.parametrize("name", PATTERNS)
 def test_a_lost_line_feed_hides_no_record(name, sample):

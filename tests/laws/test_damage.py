@@ -110,7 +110,7 @@ def passes(name, story, path):
         return False
 
 
-@pytest.mark.sweep(slow=63)
+@pytest.mark.sweep(slow=16)
 @pytest.mark.parametrize(
     ("name", "story", "damage"),
     [(name, story, one) for name in TEXTS for story in TEXTS[name].stories for one in DAMAGES],
@@ -132,7 +132,7 @@ def test_an_operation_that_is_not_edn_is_not_harmless():
     assert tracekit.analyze(path).exit_code == 3
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("damage", DAMAGES)
 def test_nor_does_it_in_parts_or_when_followed(damage, monkeypatch, capsys):
     path, _ = next(damaged_logs("lines", locks, damage))

@@ -19,7 +19,7 @@ def analyze(folder, run, names=LINES, by_host=False, **options):
     return tracekit.analyze(list(logs), lines=[LINES[name] for name in names], **options)
 
 
-@pytest.mark.sweep(slow=44)
+@pytest.mark.sweep(slow=15)
 @pytest.mark.parametrize("seed", range(200))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
@@ -28,7 +28,7 @@ def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     assert not analyze(tmp_path, run, names, by_host=draw.random() < 0.3, settle=1).violations
 
 
-@pytest.mark.sweep(slow=23)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("seed", range(100))
 def test_a_correct_run_passes_with_all_templates(seed, tmp_path):
     run = Chord(seed, by_name=seed % 3 == 0, timed=seed % 5 > 0)

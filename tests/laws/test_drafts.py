@@ -11,7 +11,7 @@ from tests.laws.drafted import PROSE, STYLES, analyze, at, calls, election, plan
 from tracekit.inputs.read.drafts.infer import draft
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("style", ["pairs", "prose"])
 @pytest.mark.parametrize(
     ("stale", "two_leaders"), [(True, False), (False, True), (False, False), (True, True)]

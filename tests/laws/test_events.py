@@ -76,7 +76,7 @@ def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
     return any(fnmatchcase(case, glob) for globs in OPTIONAL.values() for glob in globs)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=32)
 @pytest.mark.parametrize("name", sorted(set(VIOLATING) - ONLY_OPTIONAL_FIELDS))
 def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name: str) -> None:
     trace = sample(name)
@@ -91,7 +91,7 @@ def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name:
                     assert check.check not in passed, f"without {field} at {event.event}"
 
 
-@pytest.mark.sweep(slow=20)
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("name", SMALL)
 def test_an_empty_column_gives_the_verdicts_of_a_missing_one(name: str) -> None:
     trace = sample(name)

@@ -29,7 +29,7 @@ def test_adding_server_logs_does_not_hide_a_violation(name, tmp_path):
     assert analyze(tmp_path, {"run.log": lines, "cluster.log": servers}).exit_code == 1
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("stale", [True, False])
 @pytest.mark.parametrize(
     ("client", "server"), [("pairs", "pairs"), ("json", "json"), ("json", "pairs")]

@@ -62,7 +62,7 @@ def test_nine_in_ten_unknowns_take_at_most_twenty_lines(analyze):
     assert sum(length <= 20 for length in lengths) >= 0.9 * len(lengths)
 
 
-@pytest.mark.sweep(slow=60)
+@pytest.mark.sweep(slow=20)
 @pytest.mark.parametrize("case", RUNNABLE, ids=lambda case: case["name"])
 def test_the_usual_output_has_no_private_words(case, analyze):
     own_words = paragraphs(analyze(case)[1], "why:|try:|READ|ASSUMES|UNDECIDED")

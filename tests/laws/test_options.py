@@ -31,14 +31,14 @@ def excuses_in(result):
     return EXCUSES.search(json.dumps([result.get("checks"), result.get("rests_on")]))
 
 
-@pytest.mark.sweep(slow=64)
+@pytest.mark.sweep(slow=22)
 @pytest.mark.parametrize("case", FINISHED, ids=lambda case: case["name"])
 def test_a_complete_case_has_no_excuse(case, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
     assert not excuses_in(run([*case["run"], "--complete"], capsys)[1])
 
 
-@pytest.mark.sweep(slow=32)
+@pytest.mark.sweep(slow=11)
 @pytest.mark.parametrize("name", samples.NAMES)
 def test_a_complete_sample_keeps_its_verdict_and_has_no_excuse(name):
     trace = read_trace(samples.FOLDER / f"{name}.parquet")

@@ -32,7 +32,7 @@ def accusations(result):
     return [violation.summary for check in result.checks for violation in check.violations]
 
 
-@pytest.mark.sweep(quick=1, slow=31)
+@pytest.mark.sweep(quick=1, slow=11)
 @pytest.mark.parametrize("seed", range(100))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = Random(seed)
@@ -56,7 +56,7 @@ def test_a_correct_run_passes_without_views_digests_or_senders(seed, tmp_path):
     assert result.exit_code == 0, [check.reasons for check in result.checks if check.required]
 
 
-@pytest.mark.sweep(slow=11)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("seed", range(30))
 def test_a_bug_is_found_and_never_passes_with_fewer_fields(seed, tmp_path):
     draw = Random(seed)
@@ -77,7 +77,7 @@ def test_other_names_for_senders_accuse_nobody(omitted, tmp_path):
     assert not accusations(tracekit.analyze(path, lines=lines, complete=True))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("bug", ["", *BUGS])
 @pytest.mark.parametrize("omitted", ["", "view"])
 def test_parts_agree_with_the_whole(bug, omitted, tmp_path):

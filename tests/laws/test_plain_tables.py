@@ -69,7 +69,7 @@ def exit_code(rows, options, folder, number):
         return UNKNOWN  # The table is shown.
 
 
-@pytest.mark.sweep(slow=80)
+@pytest.mark.sweep(slow=20)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("truth", [PASSED, VIOLATED])
 @pytest.mark.parametrize("number", range(4))
@@ -79,7 +79,7 @@ def test_a_guess_gives_no_wrong_verdict(name, view_name, truth, number, tmp_path
     assert got in ((truth,) if view_name in DECIDED[truth].get(name, ()) else (truth, UNKNOWN))
 
 
-@pytest.mark.sweep(slow=40)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("truth", [PASSED, VIOLATED])
 @pytest.mark.parametrize("number", range(2))

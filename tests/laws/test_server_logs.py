@@ -108,7 +108,7 @@ def judge(folder, files, **settings):
     return result.exit_code, result["consistency.linearizable"].examined["operations"]
 
 
-@pytest.mark.sweep(slow=10)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("last_read", [30, 35])
 @pytest.mark.parametrize("server", SERVERS)
 @pytest.mark.parametrize("client", HISTORIES)

@@ -51,7 +51,7 @@ def assert_law(texts, templates, runner, *options):
     return alone
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=14)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_each_subject_is_accused_only_of_what_one_test_shows(name, view_name, has_bug, tmp_path):
@@ -73,7 +73,7 @@ def test_each_subject_is_accused_only_of_what_one_test_shows(name, view_name, ha
     assert ERROR not in assert_law(texts, templates, draw.choice(list(HEADERS)), *options)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("system", [*ONE_LOG, *BY_FILE])
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_each_way_of_describing_is_accused_only_of_what_one_test_shows(system, has_bug):

@@ -22,7 +22,7 @@ def analyze(folder, lines, templates, *, by_process=False, **options):
     return tracekit.analyze(paths, lines=list(templates), **options)
 
 
-@pytest.mark.sweep(slow=69)
+@pytest.mark.sweep(slow=23)
 @pytest.mark.parametrize("seed", range(5 * len(SUBSETS)))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
@@ -46,7 +46,7 @@ def test_a_correct_run_passes_unless_it_rounds(seed, tmp_path):
     assert result.exit_code in ((0, 3) if money in ("rounded", "six digits") else (0,))
 
 
-@pytest.mark.sweep(slow=32)
+@pytest.mark.sweep(slow=11)
 @pytest.mark.parametrize("seed", range(72))
 def test_the_first_finding_is_the_step_that_broke_the_algorithm(seed, tmp_path):
     bug = BUGS[seed % len(BUGS)]

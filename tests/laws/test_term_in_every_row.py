@@ -78,7 +78,7 @@ def accusations(result):
     return [violation.summary for violation in result.violations]
 
 
-@pytest.mark.sweep(slow=40)
+@pytest.mark.sweep(slow=14)
 @pytest.mark.parametrize("seed", range(600))
 def test_no_subset_of_rows_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)

@@ -22,7 +22,7 @@ def _short_memory(monkeypatch):
     monkeypatch.setattr(elections, "MIN_TERMS", 2)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", [*range(len(LATE)), 358])
 def test_late_events_of_a_raft_server(seed):
     trace, _ = with_late_events(seed)
@@ -39,7 +39,7 @@ def test_an_old_entry_is_replaced_and_committed():
     assert pair.merged.verdict in ("violated", "unknown")
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", samples.NAMES[::20])
 def test_an_early_event_happens_again(name, tmp_path):
     path = plant(

@@ -201,6 +201,7 @@ def test_a_frames_unnamed_vectors_are_read_like_a_files(last, verdict, tmp_path)
     assert verdicts(frame) == verdicts(tmp_path / "run.parquet")
 
 
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("merges", [True, False])
 @pytest.mark.parametrize("seed", range(5))
 def test_numbered_peers_survive_pandas_csv(seed, merges, tmp_path):

@@ -325,7 +325,7 @@ class TestThreePhaseCommit:
         )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", BOTH)
 @pytest.mark.parametrize("seed", range(4))
 def test_a_correct_run_breaks_no_rule(name: str, seed: int) -> None:

@@ -53,7 +53,7 @@ def simulate(name, seed):
     return protocol.simulate(simulation, None)
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=2, slow=28)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("name", SURVIVORS)
 def test_a_protocol_that_tolerates_crashes_tolerates_them_within_steps(name, seed):

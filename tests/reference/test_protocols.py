@@ -25,7 +25,7 @@ NAMES = sorted(protocols())
 MUTANTS = [(name, mutant.name) for name in NAMES for mutant in protocols()[name].mutants]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=19)
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("network", NETWORKS)
 def test_a_correct_run_holds(name: str, network: str) -> None:

@@ -36,7 +36,7 @@ def run(
     return simulate(Simulation(nodes, seed, network, faults, operations=200))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("seed", range(10))
 def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     rows = rows_of(run(seed, NETWORKS[seed % 3]))
@@ -44,7 +44,7 @@ def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     assert stale_reads(rows) == []
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = run(3, faults=(fault,))

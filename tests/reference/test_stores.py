@@ -374,7 +374,7 @@ def same_updates_same_state(rows: list[dict[str, Any]]) -> bool:
     return all(len(digests) == 1 for digests in states.values())
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> None:
@@ -392,7 +392,7 @@ def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> Non
     assert trace.run.quiescent is True
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=19)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("fault", protocols()["abd"].faults)
 def test_every_fault_is_tolerated(store: str, fault: str) -> None:

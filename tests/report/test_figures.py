@@ -43,7 +43,7 @@ def verdicts(result):
     return [(check.check, check.verdict, check.violations_total) for check in result.checks]
 
 
-@pytest.mark.sweep(quick=0, slow=40)
+@pytest.mark.sweep(slow=14)
 @pytest.mark.parametrize("sample", SAMPLES)
 def test_frames_and_figures_are_true_to_the_run(sample):
     result = tracekit.analyze(sample)
@@ -127,6 +127,7 @@ def test_the_charts_have_names(raft):
     assert raft.charts()["latency"].layout.title.text.startswith("Operation latency")
 
 
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("protocol", ["chandy-lamport", "lai-yang"])
 def test_the_cut_of_a_correct_snapshot_is_consistent_and_drawn_where_it_is(protocol, seed):

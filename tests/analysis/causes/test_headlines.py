@@ -48,6 +48,7 @@ def assert_agrees(violation):
             assert not re.search(rf"(writes|with) {newer[2]} .*{UNFINISHED}", steps)
 
 
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize(("protocol", "mutant", "seeds"), MUTANTS)
 def test_summaries_agree_with_their_stories(protocol, mutant, seeds):
     compared = 0

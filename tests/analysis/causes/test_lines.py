@@ -28,7 +28,7 @@ def cause(files, **settings):
     return violation.cause
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     ("code", "summary"),
     [

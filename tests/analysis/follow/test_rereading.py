@@ -65,7 +65,7 @@ def test_a_healthy_failover_prints_nothing(name):
     assert not screen.violations
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("name", BROKEN)
 def test_a_violation_is_printed_before_the_logs_end(name):
     paths = saved([re.sub(*BROKEN[name], text) for text in real(name)])

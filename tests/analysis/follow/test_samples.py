@@ -28,6 +28,7 @@ def path_of(name):
     return ROOT / f"sample_traces/{name}.parquet"
 
 
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     ("horizon", "is_split", "share"), [(5000, True, 1), (10, False, 0.8), (10, True, 0.8)]
 )

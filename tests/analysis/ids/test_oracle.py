@@ -78,7 +78,7 @@ def ids_of(violations):
     return {violation.facts["id"] for violation in violations}
 
 
-@pytest.mark.sweep(quick=1, slow=63)
+@pytest.mark.sweep(quick=1, slow=16)
 @pytest.mark.parametrize("seed", range(200))
 def test_the_rules_agree_with_their_definitions(seed):
     lines = random_lines(random.Random(seed))
@@ -106,7 +106,7 @@ def healthy_lines(rng):
     return lines
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("seed", range(20))
 def test_a_healthy_run_is_not_accused_wherever_it_is_cut(seed):
     rules = (

@@ -253,6 +253,7 @@ def test_a_missing_object_is_an_error(s3, capsys):
     )
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("in_parts", [False, True])
 @pytest.mark.parametrize("failing", [1, 9, 20, 27])
 def test_a_failed_download_is_an_error(failing, in_parts, s3, monkeypatch, capsys):

@@ -68,7 +68,7 @@ def test_mutants_and_samples_in_parts_get_the_whole_verdicts_or_unknown(search):
     assert outcomes(violated)["equal"] >= 0.85 * len(violated)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("name", ["paxos", "pbft", "two-phase-commit", "lock"])
 def test_recordings_that_lack_events_get_the_whole_verdicts_or_unknown(name):
     draw = Random(name)

@@ -66,7 +66,7 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
     return merged
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("format", ["parquet", "jsonl", "csv", "edn", "pairs", "nested"])
 def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, capsys):
     path = recordings(f"register-1000-broken.{format}")

@@ -297,7 +297,7 @@ class TestWhatWasForgotten:
         assert len(kept) > 10
         assert max(kept[len(kept) // 2 :]) <= max(kept[: len(kept) // 2]) + 5 < 300
 
-    @pytest.mark.slow
+    @pytest.mark.sweep(slow=2)
     @pytest.mark.parametrize("seed", range(4))
     def test_random_mistakes(self, seed):
         total = outcomes([])
@@ -314,7 +314,7 @@ class TestWhatWasForgotten:
         assert right > 5 * (total["unknown"] - total["rewritten"])
         assert total["equal"] > 3 * total["unknown"]
 
-    @pytest.mark.slow
+    @pytest.mark.sweep(slow=1)
     @pytest.mark.parametrize("seed", range(2))
     def test_random_mistakes_in_a_recording_that_lacks_events(self, seed):
         total = outcomes([])
@@ -340,7 +340,7 @@ def test_the_samples_have_the_same_verdicts():
     assert total["unknown"] <= 4
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     "settings", [{}, {"membership": "single", "effective": "apply", "compaction": "10"}]
 )

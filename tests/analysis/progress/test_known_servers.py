@@ -55,6 +55,7 @@ def list_errors(result):
     return [(one["text"], one["count"], one["source"]) for one in result.to_json()["last_errors"]]
 
 
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("seed", range(12))
 def test_the_last_two_errors_are_those_that_a_search_of_the_file_finds(seed, monkeypatch):
     monkeypatch.setattr(pieces, "PIECE", 20_000)
@@ -123,6 +124,7 @@ def test_progress_is_in_doubt_with_or_without_the_option(name):
     assert ("progress in doubt" in str(plain)) == (verdict == "unknown")
 
 
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(8))
 def test_a_loop_at_random_times_counts_however_long_the_log_is(seed):
     draw = random.Random(seed)

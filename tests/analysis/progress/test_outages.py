@@ -135,7 +135,7 @@ def simulate(seed):
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 24))]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=18)
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("last", ["kill_follower", "kill_majority", "shut_down"])
 def test_the_outages_are_those_that_happened(tmp_path, seed, last):
@@ -150,7 +150,7 @@ def test_the_outages_are_those_that_happened(tmp_path, seed, last):
     assert [outage.least_ns / 1e9 for outage in result.outages] == truth
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_excerpt_that_ends_in_an_outage_passes(tmp_path, seed):
     cluster = simulate(seed)

@@ -44,7 +44,7 @@ def run(name: str, seed: int, **choices):
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=17)
 @pytest.mark.parametrize(("name", "network"), RUNS)
 def test_a_run_whose_faults_heal_is_not_stuck(name: str, network: str) -> None:
     assert analyze(run(name, RUNS.index((name, network)), network=network)).stall is None
@@ -59,7 +59,7 @@ def test_raft_is_not_stuck_under_any_settings(values: tuple[str, ...], network: 
     assert search(Execution(trace)).stall is None
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=17)
 @pytest.mark.parametrize(("name", "network"), RUNS)
 def test_a_run_that_is_cut_anywhere_is_not_stuck(name: str, network: str) -> None:
     trace = run(name, 1, network=network, faults=())

@@ -67,7 +67,7 @@ def test_each_count_time_and_place_is_what_a_search_of_the_files_finds(seed):
     assert {log for one in summary.parts[Part.LAST] for log in (one.log, *one.others)} == set(files)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(8))
 def test_the_size_of_the_pieces_does_not_matter(seed, monkeypatch):
     logs = draw_logs(seed)
@@ -96,7 +96,7 @@ def test_the_way_a_log_is_stored_does_not_matter(store):
     assert summarize_files([path]) == plain
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=2, slow=50)
 @pytest.mark.parametrize("seed", range(150))
 def test_any_lines_give_printable_text_that_fits(seed):
     draw = random.Random(seed)

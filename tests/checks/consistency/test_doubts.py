@@ -54,7 +54,7 @@ def run_with(last_read: int, values: int = 99) -> list[tuple[str, str, Any]]:
     return [*calls, ("c", "read", last_read)]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("first_seq", [0, None])
 @pytest.mark.parametrize("garbled", [False, True])
 def test_one_damaged_line_neither_hides_a_stale_read_nor_makes_one(

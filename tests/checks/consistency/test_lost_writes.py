@@ -267,7 +267,7 @@ def test_the_parts_of_a_large_run_add_up(model: str) -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("model", ["log", "register", "list-append"])
 @pytest.mark.parametrize(("forgets", "horizon"), [(0, 5000), (7, 5000), (0, 2), (7, 2)])
 def test_following_waits_for_all_final_reads(

@@ -56,6 +56,7 @@ def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.6}
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(4))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
@@ -73,6 +74,7 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
             )
 
 
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_renaming_does_not_change_the_verdict(seed: int) -> None:
     draw = random.Random(seed)

@@ -378,7 +378,7 @@ def event(draw: random.Random) -> Row:
     return fields | {name: value for name, value in maybe.items() if draw.random() < 0.5}
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:

@@ -53,7 +53,7 @@ def healthy_group() -> list[Row]:
     return [row | {"time_ns": number} for number, row in enumerate(rows_of(events.trace()))]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", range(20))
 def test_damaged_groups_get_the_results_that_they_get_alone(
     seed: int, monkeypatch: pytest.MonkeyPatch

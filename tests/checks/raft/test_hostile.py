@@ -48,6 +48,7 @@ def event(draw: random.Random) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.3}
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(8))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:

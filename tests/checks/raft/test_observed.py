@@ -82,7 +82,7 @@ class Observed(Machine):
         return tracekit.analyze(sorted(self.folder.glob("*.jsonl")))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("messages", [False, True])
 @pytest.mark.parametrize("compacts", [False, True])

@@ -143,7 +143,7 @@ def test_correct_runs_hold_without_their_vote_messages(seed: int, indexed: bool)
     assert judge(trace).verdict is HOLDS
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_a_run_in_parts_raises_no_alarm(seed: int) -> None:
     trace = without_vote_messages(correct_run("raft", seed, 5), indexed=True)

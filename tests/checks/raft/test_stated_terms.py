@@ -43,7 +43,7 @@ def draw_leaders_steps(draw):
     return [*steps, ("d", "leads", 5, ""), ("d", "stores", 5, 9)]
 
 
-@pytest.mark.sweep(quick=1, slow=40)
+@pytest.mark.sweep(quick=1, slow=14)
 @pytest.mark.parametrize("seed", range(300))
 def test_a_new_entry_at_a_committed_index_is_found_as_by_brute_force(seed, analyze):
     steps = draw_leaders_steps(random.Random(seed))

@@ -305,7 +305,7 @@ def without_channel_states(mutant: str | None, seed: int) -> Trace:
     )
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     "mutant", [None, *(mutant for protocol, mutant in MUTANTS if protocol == "chandy-lamport")]
 )

@@ -80,7 +80,7 @@ def test_options_restore_what_a_table_does_not_declare(anomaly, tmp_path):
     assert tracekit.analyze(table, complete=True, settle=1)[CHECK].violations[0].anomaly == anomaly
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("protocol", ["chandy-lamport", "lai-yang"])
 def test_no_prefix_of_a_correct_run_has_a_skipped_step(protocol, seed):

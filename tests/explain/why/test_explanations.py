@@ -144,7 +144,7 @@ def replay(ops: list[Op], family: many.Family) -> list[Any]:
     return states
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("model", sorted({*OBJECTS, *(family.model for family in many.FAMILIES)}))
 def test_sentences_about_a_linearization_are_true(model: str) -> None:
     rng = random.Random(model)

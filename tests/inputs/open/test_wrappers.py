@@ -31,7 +31,7 @@ def elections(second_term: int, template: str = "became {} in term {}") -> list[
 ETCD = "2026-03-04 11:00:00.000000 I | raft: {{node}} became {} at term {}"
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("wrapper", WRAPPERS)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 def test_each_source_is_a_process(wrapper: str, option: str) -> None:

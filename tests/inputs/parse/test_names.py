@@ -87,7 +87,7 @@ def test_a_message_means_the_same_without_its_names(seed):
             assert sentence.read_with(read) == other.read_with(read), pair
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_names_change_no_draft(seed, tmp_path, monkeypatch):
     log = tmp_path / "app.log"
@@ -102,7 +102,7 @@ def test_names_change_no_draft(seed, tmp_path, monkeypatch):
     assert one_by_one.read(log).accounts == with_stand_ins.read(log).accounts
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("position", [0, 9000])
 @pytest.mark.parametrize(
     ("events", "check"),

@@ -53,7 +53,7 @@ def test_every_reader_is_tested() -> None:
     assert {log.format for log in LOGS.values()} | BINARY | SERVERS == {*formats(), ""}
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=12)
 @pytest.mark.parametrize("name", LOGS)
 def test_the_counts_sum_to_the_total(name: str, tmp_path: Path) -> None:
     log = LOGS[name]

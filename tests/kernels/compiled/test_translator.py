@@ -259,7 +259,7 @@ def random_block(draw, depth, in_loop=False):
     return "\n".join(statements)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=13)
 @pytest.mark.parametrize("seed", range(40))
 def test_random_programs(define, seed):
     draw = random.Random(seed)

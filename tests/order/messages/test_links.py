@@ -130,7 +130,7 @@ def test_no_check_reads_a_guess_and_certain_links_accuse_nobody(name, monkeypatc
         assert linked[check] in (unlinked, with_ids.get(check), Verdict.UNKNOWN)
 
 
-@pytest.mark.sweep(quick=0)
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("name", protocols())
 def test_parts_are_at_least_as_careful_as_the_whole_run(name):
     trace = strip(simulate(name, 2, is_calm=False, operations=20), "Lamport")

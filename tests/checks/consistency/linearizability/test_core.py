@@ -79,7 +79,7 @@ def judge_core(ops: list[Op], model: str, holds: Any) -> bool:
     return True
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=4)
 @pytest.mark.parametrize("model", OBJECT_CALLS)
 def test_cores_of_objects_are_minimal(model: str, search: Search) -> None:
     rng = random.Random(7)

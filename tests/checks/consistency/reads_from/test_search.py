@@ -84,7 +84,7 @@ def is_violated(check, execution):
     return checks()[check].run(execution, execution.options).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.sweep(quick=1, slow=155)
+@pytest.mark.sweep(quick=1, slow=39)
 @pytest.mark.parametrize("seed", range(3000))
 def test_the_search_agrees_with_trying_every_choice(seed):
     """These histories are too long for the definitions, and have messages and deletes."""
@@ -181,7 +181,7 @@ def test_a_search_that_is_too_large_is_unknown(monkeypatch, module, limit):
     assert any("unique values" in advice for advice in result.tried)
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=3, slow=21)
 @pytest.mark.parametrize(("seed", "check"), list(product(range(8), AXIOMS)))
 def test_a_correct_store_passes(seed, check):
     result = judge(run_store_for(check, seed), check)
@@ -189,7 +189,7 @@ def test_a_correct_store_passes(seed, check):
     assert not result.remarkable
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_store_with_a_bug_is_always_decided_and_sometimes_caught(bug):
     verdicts = {judge(run_store(seed, bug=bug), CC).verdict for seed in range(40)}

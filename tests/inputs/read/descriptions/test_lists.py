@@ -20,7 +20,7 @@ WIRE = "{peer}>{owner}={value} => in-flight"
 VAULTS = "vault a kept 30 / vault b kept 30 / vault c kept 30 / wires: "
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("separator", [" ", ",", "; ", " | ", "\t", "), (", " -> ", "，"])
 @pytest.mark.parametrize(
     "item", ["{process}:{term}", "{process} leads {term}", "S{process}={term};"]

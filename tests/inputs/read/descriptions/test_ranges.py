@@ -110,7 +110,7 @@ def test_a_senseless_calculation_is_explained(ends, meaning, message):
     assert code == ERROR and message in text
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("line", LISTS)
 @pytest.mark.parametrize("separator", [", ", " "])
 def test_batching_neither_accuses_nor_hides_a_wrong_command(line, separator):
@@ -185,7 +185,7 @@ LONG_RUNS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", LONG_RUNS)
 def test_parts_and_following_do_not_contradict_the_whole(name, monkeypatch):
     *logs, line = LONG_RUNS[name]

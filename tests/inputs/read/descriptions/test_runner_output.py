@@ -221,7 +221,7 @@ def correct_output(seed):
     return log, [line for line in templates(log) if "leads" in line or rng.random() < 0.5]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize("seed", range(70, 100))
 def test_correct_tests_are_never_accused(seed):
     log, lines = correct_output(seed)

@@ -67,7 +67,7 @@ def is_serial(transactions):
     return True
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("style", STYLES)
 def test_a_transcript_is_serializable_exactly_if_some_order_explains_it(style):
     begin, end, call = STYLES[style]

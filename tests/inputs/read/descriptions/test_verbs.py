@@ -29,7 +29,7 @@ def test_a_correct_log_holds_and_a_planted_bug_is_caught(name):
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=17)
 @pytest.mark.parametrize("name", CASES)
 def test_a_converted_log_keeps_its_verdict(name):
     logs, lines, _ = CASES[name]

@@ -66,6 +66,7 @@ def verdicts_of(folder, clock, has_locks):
     return verdicts
 
 
+@pytest.mark.sweep(slow=26)
 @pytest.mark.parametrize("has_locks", [True, False])
 @pytest.mark.parametrize("label", ["vc=", "vector clock: ", "clock ", "ts="])
 @pytest.mark.parametrize("spelling", VECTORS)
@@ -73,6 +74,7 @@ def test_a_vector_clock_is_checked(tmp_path, label, spelling, has_locks):
     assert verdicts_of(tmp_path, label + spelling, has_locks) == ["holds", "violated"]
 
 
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("has_locks", [True, False])
 @pytest.mark.parametrize("label", ["lamport=", "Lamport clock ", "clock="])
 @pytest.mark.parametrize(
@@ -107,6 +109,7 @@ def test_a_timestamp_before_and_after_an_event_is_not_a_vector(tmp_path):
     assert verdicts_of(tmp_path, "clock {before} {time}", False) == ["holds", "violated"]
 
 
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("has_locks", [True, False])
 @pytest.mark.parametrize("label", ["vc=", "vector clock: "])
 @pytest.mark.parametrize("spelling", NOT_READ)

@@ -52,7 +52,7 @@ def save(log):
     return mapping
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("line", LOGS)
 def test_guessed_lines_and_their_table_judge_other_runs_as_a_draft_does(log, line):
     text, right, wrong = LOGS[line]

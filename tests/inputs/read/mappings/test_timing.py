@@ -55,7 +55,7 @@ def rows(turn: str, *, stale: bool, at: float) -> list[str]:
     return [f"{call},{stamp(2 * k)},{stamp(2 * k + 1)}" for k, call in enumerate(calls)]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("turn", TURNS)
 @pytest.mark.parametrize(
     "at", [3.5, 8.5, 9.5], ids=["between calls", "within a call", "before a new client"]

@@ -63,7 +63,7 @@ def test_no_subset_raises_a_false_alarm() -> None:
         )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("seed", range(12))
 def test_truncated_files_raise_no_false_alarm(seed: int, tmp_path: Path) -> None:
     draw = random.Random(seed)

@@ -70,6 +70,7 @@ def play(seed, path):
     return machine.printer.lines
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("seed", range(5))
 def test_a_line_is_parsed_as_if_it_were_alone(seed, tmp_path):
     draw = random.Random(seed)

@@ -20,7 +20,7 @@ COMPARE_COMMANDS = {
 }
 
 
-@pytest.mark.sweep(slow=32)
+@pytest.mark.sweep(slow=11)
 @pytest.mark.parametrize("style", STYLES)
 @pytest.mark.parametrize("seed", range(20))
 def test_a_correct_raft_passes(seed, style, tmp_path):
@@ -28,7 +28,7 @@ def test_a_correct_raft_passes(seed, style, tmp_path):
     assert result.verdict is tracekit.Verdict.HOLDS, result
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", range(20))
 def test_the_lines_show_the_faults_of_a_full_recording(seed, tmp_path):
     machine = Printed("whole")
@@ -43,7 +43,7 @@ def test_the_lines_show_the_faults_of_a_full_recording(seed, tmp_path):
     assert broken or not by_lines.violations
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", range(20))
 def test_a_correct_raft_that_changes_its_voters_passes(seed, tmp_path):
     machine = Printed("whole", prints_voters=True)
@@ -59,7 +59,7 @@ def test_such_a_run_is_accused_without_its_voters(tmp_path):
     assert result.verdict is tracekit.Verdict.VIOLATED
 
 
-@pytest.mark.sweep(quick=0, slow=24)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("style", STYLES)
 @pytest.mark.parametrize("seed", range(20))
 def test_a_correct_raft_passes_in_a_file_for_each_server(seed, style, tmp_path):
@@ -71,7 +71,7 @@ def test_a_correct_raft_passes_in_a_file_for_each_server(seed, style, tmp_path):
         assert result.verdict is tracekit.Verdict.HOLDS, result
 
 
-@pytest.mark.sweep(quick=0, slow=16)
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("skew_ms", [-5000, -7, 7, 5000])
 @pytest.mark.parametrize("seed", range(20))
 def test_clocks_that_differ_and_missing_files_accuse_nobody(seed, skew_ms, tmp_path):
@@ -83,7 +83,7 @@ def test_clocks_that_differ_and_missing_files_accuse_nobody(seed, skew_ms, tmp_p
         assert not result.violations, result
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", range(20))
 def test_separate_files_hide_no_fault(seed, tmp_path):
     machine = Printed("whole")
