@@ -16,10 +16,14 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  full:
-    name: All tests, lint and types
+  stage:
+    name: Stage ${{ matrix.stage }}
     runs-on: ubuntu-24.04
     timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [js, quick, slow, lowest, newest, lint]
     container:
       # .ci/run installs Debian's servers and Chromium. Ubuntu has Chromium only as a snap.
       image: debian:12
@@ -42,9 +46,9 @@ jobs:
       - uses: actions/cache@v5
         with:
           path: ${{ env.PIP_CACHE_DIR }}
-          key: pip-debian-12-${{ hashFiles('pyproject.toml') }}
+          key: pip-debian-12-${{ matrix.stage }}-${{ hashFiles('pyproject.toml') }}
           restore-keys: pip-debian-12-
-      - run: bash .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }}
+      - run: bash .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }} ${{ matrix.stage }}
 
   quick:
     name: Quick tests (${{ matrix.os }}, Python ${{ matrix.python }})
