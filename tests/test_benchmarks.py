@@ -40,7 +40,7 @@ def small(name, folder, size=SMALL):
     return record(name, folder, size / usual)
 
 
-@pytest.mark.sweep(quick=1, slow=17)
+@pytest.mark.sweep(quick=1, slow=9)
 @pytest.mark.parametrize(
     "line",
     [line for line in LINES if line.recording not in ("", SAMPLE)],
@@ -74,7 +74,7 @@ def test_unique_values_are_written_once_and_never_compared():
     assert len(set(written)) == len(written)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("format", ["edn", "jsonl", "csv", "pairs", "sentences", "nested"])
 def test_every_format_holds_the_same_violation(format, tmp_path):
     path = small(f"register-1000-broken.{format}", tmp_path, 30_000)

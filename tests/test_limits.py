@@ -318,7 +318,7 @@ class TestLines:
             capped("analyze run.jsonl --max-memory 600MB"), "TK114", "write one event on each line"
         )
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.sweep(quick=1, slow=11)
     @pytest.mark.parametrize("name", LOGS)
     def test_an_event_at_the_end_of_a_long_line_counts_as_in_a_short_one(self, name: str) -> None:
         log = LOGS[name]
@@ -357,7 +357,7 @@ def edn(rows: list[dict[str, object]], last: str = "") -> str:
 
 
 class TestNesting:
-    @pytest.mark.slow
+    @pytest.mark.sweep(slow=1)
     @pytest.mark.parametrize("ending", [b"", b"\n", b'\n{"process": "c", "kind": "crash"}\n'])
     def test_a_deep_line_of_json_is_not_mistaken_for_torn(self, ending: bytes) -> None:
         start = FRESH + jsonl(LATE_READ)[:-2] + b', "x": '
@@ -382,7 +382,7 @@ class TestNesting:
         code, output = capped("analyze past")
         assert run("analyze at")[0] == 1 and code == 3 and TOO_DEEP in output
 
-    @pytest.mark.slow
+    @pytest.mark.sweep(slow=11)
     @pytest.mark.parametrize(
         "name", [name for name, log in LOGS.items() if log.can_fail and name != "mapped-pages"]
     )

@@ -148,7 +148,7 @@ def test_calls(recorder):
     assert b"2 passed" in python("-m", "pytest", "-p", "tracekit", "test_it.py").stdout
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("encoding", ["cp1252", "ascii"])
 def test_output_for_programs_is_utf8(encoding: str) -> None:
     def output(code: int, command: str) -> str:

@@ -22,6 +22,7 @@ from hypothesis import strategies as st
 from benchmarks import recordings
 from benchmarks.workloads.objects import registers
 from benchmarks.workloads.schedule import Schedule
+from tests.support.manual import run_line
 from tests.support.platforms import needs_linux
 from tracekit import Execution, Recorder, Run, TracekitError, Verdict, analyze, read_trace
 from tracekit.base import memory
@@ -30,6 +31,7 @@ from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
 from tracekit.registry import exports
 from tracekit.report.html.charts import messages
 from tracekit.report.html.page import render_report
+from tracekit.report.html.scripts import page_style
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column
 from tracekit.trace.files import kinds
@@ -126,10 +128,13 @@ class TestHostileStrings:
     """Each of the long ones would take far more time than a test has."""
 
     @pytest.mark.slow
-    def test_an_expression_that_looks_to_the_end_for_each_event(self, tmp_path: Path) -> None:
+    def test_an_expression_that_looks_to_the_end_for_each_event(
+        self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr("tracekit.inputs.read.formats.shiviz.SEARCH_LIMIT_S", 0.2)
         header = r"(?<host>a)(?<clock>)(?<event>(.|\s)*done|)"
         (tmp_path / "x.log").write_text(f"{header}\n\n" + ("a" * 99 + "\n") * 10_000)
-        done = shell("tracekit analyze x.log", tmp_path)
+        done = run_line("tracekit analyze x.log", tmp_path)
         assert done.returncode == 2 and "TK203" in done.stderr and "timed out" in done.stderr
 
     @pytest.mark.slow
@@ -192,16 +197,15 @@ class TestOutputs:
         ],
     )
     def test_the_verdict_and_old_files_survive(self, tmp_path: Path, line: str) -> None:
-        (tmp_path / "style.css").write_text("old")
+        old = page_style()[:100]
+        (tmp_path / "style.css").write_text(old)
         done = shell(line.format("tracekit analyze raft-figure8 --format json"), tmp_path)
         assert (
             done.returncode == 2
             and "TK109" in done.stderr
             and "raft.commit-current-term" in done.stdout
         )
-        assert (tmp_path / "style.css").read_text() == "old" and not list(
-            tmp_path.glob("*.partial")
-        )
+        assert (tmp_path / "style.css").read_text() == old and not list(tmp_path.glob("*.partial"))
 
     @pytest.mark.slow
     def test_other_outputs_survive_a_full_disk(self, tmp_path: Path) -> None:

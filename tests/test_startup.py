@@ -36,7 +36,9 @@ def test_a_small_history_imports_only_its_reader_and_its_checks(
     log = LOGS.get(format, LOGS["jepsen-edn"])
     path, _ = log.store(log.write(Random(0), False), tmp_path)
     if format == "parquet":
-        write_parquet(read_trace(path), path)
+        trace = read_trace(path)
+        path.unlink()
+        write_parquet(trace, path)
     command = f"main(['analyze', {str(path)!r}])"
     loaded = loaded_by(
         f"from tracekit.cli.main import main\ntry: {command}\n"

@@ -65,7 +65,7 @@ def write(path, columns, rows, **options):
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=5)
 @pytest.mark.parametrize("seed", range(15))
 def test_row_groups_read_in_parallel_give_the_written_values(seed, tmp_path, monkeypatch):
     rng = random.Random(seed)

@@ -170,7 +170,7 @@ def test_a_name_that_is_also_a_page_points_to_it():
     assert "see also: tracekit explain reference/formats/shiviz\n" in explain("shiviz")
 
 
-@pytest.mark.sweep(quick=6)
+@pytest.mark.sweep(quick=6, slow=33)
 @pytest.mark.parametrize("name", manual())
 def test_rendering_leaves_no_markup_and_cuts_off_no_text(name):
     page = read_page(name)

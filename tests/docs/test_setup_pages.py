@@ -9,7 +9,7 @@ import tomllib
 
 import pytest
 
-from tests.support.manual import ROOT, commands, follow, run_line, shell, shows
+from tests.support.manual import ROOT, RUNNABLE, commands, follow, run_line, shell, shows
 
 pytestmark = pytest.mark.slow
 
@@ -62,6 +62,10 @@ def test_contributing(tmp_path):
     copy = shutil.copytree(
         ROOT, tmp_path / "checkout", ignore=shutil.ignore_patterns(".*", "site", "cases")
     )
+    # These commands would follow pages that test_examples.py has followed. One is enough here.
+    for page in set(copy.glob("docs/**/*.md")) - {copy / "docs/start/isolation.md"}:
+        text = re.sub(rf"(?m)^```(?:{'|'.join(RUNNABLE)})$", "```text", page.read_text("utf-8"))
+        page.write_text(text, "utf-8")
     run_by_ci = [*map(str.strip, (ROOT / ".ci/run").read_text("utf-8").splitlines()), "pytest -q"]
     for command in commands(installed("docs/development/contributing.md")):
         if command.line.split()[0] in ("ruff", "mypy", "pytest"):

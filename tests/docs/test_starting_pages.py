@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.support.manual import ROOT, commands, shell
+from tests.support.manual import ROOT, commands, run_line, shell
 from tracekit.base.pages.manual import contents, find_pages, manual, read_page
 from tracekit.inputs.find.samples import find_sample, samples
 
@@ -47,7 +47,7 @@ def test_each_sample_in_a_table_breaks_its_rule(name, tmp_path):
     assert len(rows) >= 4
     for model, sample in rows:
         option = f"--expect {model}" if model else ""
-        done = shell(f"tracekit analyze {sample} {option}", tmp_path)
+        done = run_line(f"tracekit analyze {sample} {option}", tmp_path)
         assert done.returncode == 1, done.stdout + done.stderr
 
 

@@ -59,7 +59,7 @@ def exit_code(calls, format="jsonl", mapping=(), **options):
     return tracekit.analyze("run", format=mapping, **options).exit_code
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(("format", "mapping"), READERS)
 def test_a_stale_read_of_another_written_spelling_never_passes(format, mapping):
     for old, new in DOUBTFUL + DIFFERENT:

@@ -13,7 +13,7 @@ from tests.inputs.forms import FORMS, differences
 from tests.inputs.read.logs import LOGS
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("name", ["jepsen-log", "mapped-text"])
 def test_every_form_of_a_file_gives_the_same_verdict(name: str, tmp_path: Path) -> None:
     assert not list(differences(name, FORMS, tmp_path))

@@ -37,7 +37,7 @@ def runnable_steps(arguments, result):
             yield step, [*arguments, *shlex.split(match["options"])]
 
 
-@pytest.mark.sweep(quick=1, slow=31)
+@pytest.mark.sweep(quick=1, slow=16)
 @pytest.mark.parametrize("case", CORRECT, ids=lambda case: case["name"])
 def test_no_step_gives_a_correct_run_an_error_or_a_violation(case, shared, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
@@ -90,7 +90,7 @@ def after_advice(arguments, folder, scratch, capsys):
     return run(arguments, capsys)[0]
 
 
-@pytest.mark.sweep(slow=11)
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("case", OPEN, ids=lambda case: case["name"])
 def test_following_the_advice_for_a_case_gives_its_verdict(case, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])

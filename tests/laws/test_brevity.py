@@ -57,7 +57,7 @@ def render_checks(*checks: CheckResult) -> str:
     return unwrap(render(replace(result_of("raft-healthy"), checks=required)))
 
 
-@pytest.mark.sweep(slow=17)
+@pytest.mark.sweep(slow=9)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_nothing_is_said_twice_and_verbose_leaves_nothing_out(
     case: dict[str, Any], analyze: Analyze, monkeypatch: pytest.MonkeyPatch, tmp_path: Path

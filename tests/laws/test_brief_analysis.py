@@ -29,7 +29,7 @@ def record(name, folder):
     return read_trace(folder / "run.parquet")
 
 
-@pytest.mark.sweep(quick=1, slow=66)
+@pytest.mark.sweep(quick=1, slow=33)
 @pytest.mark.parametrize("name", NAMES)
 def test_a_sample_keeps_its_verdicts_and_its_first_finding(name):
     trace = read_trace(FOLDER / f"{name}.parquet")

@@ -200,7 +200,7 @@ def list_events(result):
     return sorted(events)
 
 
-@pytest.mark.sweep(slow=45)
+@pytest.mark.sweep(slow=23)
 @pytest.mark.parametrize("has_bug", [False, True])
 @pytest.mark.parametrize("story", STORIES)
 @pytest.mark.parametrize("container", CONTAINERS)
@@ -214,7 +214,7 @@ def test_a_description_by_cells_reads_every_container_alike(container, story, ha
         assert list_events(result) == list_events(expected)
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("has_bug", [False, True])
 @pytest.mark.parametrize("container", FILES)
 def test_a_file_for_each_process_gives_the_same_verdict(container, has_bug):
@@ -245,7 +245,7 @@ RULES = {
 }
 
 
-@pytest.mark.sweep(slow=9)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("direction", [1, -1])
 @pytest.mark.parametrize("has_bug", [False, True])
 @pytest.mark.parametrize("container", CONTAINERS)

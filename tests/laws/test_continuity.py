@@ -113,7 +113,7 @@ def restarted(calls, row):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("sample", REGISTERS)
 @pytest.mark.parametrize(("value", "right"), [(7, VIOLATED), (73, HOLDS)])
 def test_a_restart_with_new_clients_gives_no_wrong_verdict(sample, value, right):
@@ -296,7 +296,7 @@ TORN = {
 }
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=2, slow=4)
 @pytest.mark.parametrize("name", TORN)
 def test_a_last_line_is_doubted_only_if_a_completion_changes_the_verdict(name):
     texts, right = TORN[name]
@@ -367,7 +367,7 @@ def text_files(case):
 DECIDED = [case for case in CASES if case["exit"] in (HOLDS, VIOLATED) and text_files(case)]
 
 
-@pytest.mark.sweep(quick=1, slow=44)
+@pytest.mark.sweep(quick=1, slow=22)
 @pytest.mark.parametrize("case", DECIDED[::2], ids=lambda case: case["name"])
 def test_a_case_without_its_last_line_feeds_keeps_its_verdict_or_names_them(case, capsys):
     shutil.copytree(case["folder"], ".", dirs_exist_ok=True)

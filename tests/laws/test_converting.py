@@ -71,7 +71,7 @@ def assert_nothing_is_gained(arguments, folder, capsys):
     assert len(codes) == 1, "the three formats differ"
 
 
-@pytest.mark.sweep(slow=20)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize("more", [(), ("--check", "progress")], ids=["as-stored", "progress"])
 @pytest.mark.parametrize("name", BY_NAME)
 def test_a_stored_case_gains_no_verdict(name, more, tmp_path, monkeypatch, capsys):

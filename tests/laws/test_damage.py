@@ -110,7 +110,7 @@ def passes(name, story, path):
         return False
 
 
-@pytest.mark.sweep(slow=16)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize(
     ("name", "story", "damage"),
     [(name, story, one) for name in TEXTS for story in TEXTS[name].stories for one in DAMAGES],

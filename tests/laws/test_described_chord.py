@@ -19,7 +19,7 @@ def analyze(folder, run, names=LINES, by_host=False, **options):
     return tracekit.analyze(list(logs), lines=[LINES[name] for name in names], **options)
 
 
-@pytest.mark.sweep(slow=15)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("seed", range(200))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
@@ -37,7 +37,7 @@ def test_a_correct_run_passes_with_all_templates(seed, tmp_path):
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_bug_never_passes_and_is_the_first_finding_once_the_ring_has_settled(bug, tmp_path):
     run = Chord(1, bug)

@@ -49,7 +49,7 @@ def with_each_line(logs, change):
 # The verbs choose the checks
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", CASES)
 def test_no_run_passes_while_a_default_check_is_violated(name, capsys):
     logs, lines, _ = CASES[name]
@@ -205,7 +205,7 @@ RESPELLINGS = {
 }
 
 
-@pytest.mark.sweep(slow=7)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("respelling", RESPELLINGS)
 @pytest.mark.parametrize("name", CASES)
 def test_respelling_a_line_reverses_no_verdict(name, respelling):
@@ -306,7 +306,7 @@ def test_neither_more_input_nor_a_trip_through_pandas_changes_a_verdict(name):
         assert tracekit.analyze(result.execution.trace.to_pandas()).exit_code == right
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", CASES)
 def test_a_violation_does_not_become_a_pass_when_a_line_loses_its_last_number(name):
     _, lines, _ = CASES[name]
@@ -352,7 +352,7 @@ def test_a_doubt_survives_converting_following_and_splitting(name, monkeypatch, 
 # The size of a log does not matter
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", CASES)
 def test_the_shortcuts_for_long_logs_overlook_no_torn_line(name, monkeypatch):
     _, lines, _ = CASES[name]

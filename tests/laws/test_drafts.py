@@ -35,7 +35,7 @@ def test_subjects_that_coexist_are_all_checked(style, stale, two_leaders, tmp_pa
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize(
     "name", [name for name in PROSE if not name.startswith(("two_leaders", "other_command"))]
 )

@@ -76,7 +76,7 @@ def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
     return any(fnmatchcase(case, glob) for globs in OPTIONAL.values() for glob in globs)
 
 
-@pytest.mark.sweep(quick=1, slow=32)
+@pytest.mark.sweep(quick=1, slow=16)
 @pytest.mark.parametrize("name", sorted(set(VIOLATING) - ONLY_OPTIONAL_FIELDS))
 def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name: str) -> None:
     trace = sample(name)

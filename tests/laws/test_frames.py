@@ -66,7 +66,7 @@ def filters(frame):
         yield f"without {dropped}", (frame[column] != dropped).to_numpy()
 
 
-@pytest.mark.sweep(slow=50)
+@pytest.mark.sweep(slow=25)
 @pytest.mark.parametrize("name", samples.NAMES)
 def test_a_sample_keeps_its_result(name, path):
     expected = outcome(samples.result_of(name))
@@ -84,7 +84,7 @@ def test_row_order_declarations_and_integers_survive(name, path):
         assert result.execution.trace.columns.keys() == columns, route
 
 
-@pytest.mark.sweep(slow=7)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", CORRECT)
 def test_a_filtered_run_is_neither_accused_nor_complete(name, path):
     frame = frame_of(name)
@@ -108,7 +108,7 @@ def test_a_filtered_frame_is_complete_only_if_its_count_is_corrected():
     assert tracekit.analyze(frame).exit_code == 1
 
 
-@pytest.mark.sweep(slow=7)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", samples.NAMES)
 def test_a_saved_frame_is_read_in_parts_like_its_trace(name, path, monkeypatch, capsys):
     frame = frame_of(name)

@@ -64,7 +64,7 @@ def test_a_monitor_sees_the_recorded_numbers(tmp_path, name, tickets):
     assert repr(seen) == repr(tickets)  # 95 must not become 95.0
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=6)
 @each_case
 @pytest.mark.parametrize("name", ["out.jsonl", "out.csv", "out.parquet"])
 def test_converting_keeps_the_numbers(tmp_path, name, tickets):

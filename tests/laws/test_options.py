@@ -31,7 +31,7 @@ def excuses_in(result):
     return EXCUSES.search(json.dumps([result.get("checks"), result.get("rests_on")]))
 
 
-@pytest.mark.sweep(slow=22)
+@pytest.mark.sweep(slow=11)
 @pytest.mark.parametrize("case", FINISHED, ids=lambda case: case["name"])
 def test_a_complete_case_has_no_excuse(case, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])

@@ -63,13 +63,13 @@ def assert_law(name, order, spelling):
         assert code in ((right,) if is_clear else (right, REFUSED, UNDECIDED)), story.__name__
 
 
-@pytest.mark.sweep(slow=35)
+@pytest.mark.sweep(slow=18)
 @pytest.mark.parametrize(("name", "order"), list(product(READERS, ORDERS)))
 def test_the_order_of_the_lines_does_not_overrule_their_times(name, order):
     assert_law(name, order, ISO)
 
 
-@pytest.mark.sweep(slow=78)
+@pytest.mark.sweep(slow=39)
 @pytest.mark.parametrize(
     ("name", "spelling"), [(name, one) for name in READERS for one in READERS[name].spellings[1:]]
 )
@@ -85,7 +85,7 @@ def choices_for(name, story):
     return parse_choices([format] if format else [])
 
 
-@pytest.mark.sweep(slow=8)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", [*IN_PIECES, "Parquet"])
 @pytest.mark.parametrize("order", ORDERS)
 @pytest.mark.parametrize("spelling", [ISO, UNKNOWN[0]])
@@ -99,7 +99,7 @@ def test_a_large_log_obeys_the_law(name, order, spelling, monkeypatch, capsys):
         assert code in ((right,) if is_clear else (right, REFUSED, UNDECIDED))
 
 
-@pytest.mark.sweep(slow=8)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", IN_PIECES)
 @pytest.mark.parametrize("order", ORDERS)
 @pytest.mark.parametrize("spelling", [ISO, UNKNOWN[0]])
@@ -116,7 +116,7 @@ def test_a_followed_log_obeys_the_law(name, order, spelling):
         assert code in ((right,) if is_clear else (right, REFUSED, UNDECIDED))
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("folder", [ETCD, *sorted(REAL.iterdir())], ids=lambda folder: folder.name)
 def test_the_logs_of_real_servers_can_be_reversed(folder):
     for file in filter(Path.is_file, folder.iterdir()):

@@ -28,7 +28,7 @@ def correct_run(draw):
     return Council(draw.random(), size, draw.choice([1, 3]), hides_own=draw.random() < 0.4)
 
 
-@pytest.mark.sweep(slow=15)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("seed", range(400))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
@@ -49,7 +49,7 @@ def test_a_correct_run_passes(seed, tmp_path):
     assert result.exit_code == 0, [check.reasons for check in result.checks if check.required]
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(120))
 def test_a_run_that_shows_a_bug_never_passes(seed, tmp_path):
     draw = random.Random(seed)

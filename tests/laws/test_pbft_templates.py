@@ -32,7 +32,7 @@ def accusations(result):
     return [violation.summary for check in result.checks for violation in check.violations]
 
 
-@pytest.mark.sweep(quick=1, slow=11)
+@pytest.mark.sweep(quick=1, slow=6)
 @pytest.mark.parametrize("seed", range(100))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = Random(seed)
@@ -44,7 +44,7 @@ def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     assert not accusations(tracekit.analyze(paths, lines=lines, complete=complete))
 
 
-@pytest.mark.sweep(slow=11)
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("seed", range(30))
 def test_a_correct_run_passes_without_views_digests_or_senders(seed, tmp_path):
     draw = Random(seed)
@@ -56,7 +56,7 @@ def test_a_correct_run_passes_without_views_digests_or_senders(seed, tmp_path):
     assert result.exit_code == 0, [check.reasons for check in result.checks if check.required]
 
 
-@pytest.mark.sweep(slow=4)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("seed", range(30))
 def test_a_bug_is_found_and_never_passes_with_fewer_fields(seed, tmp_path):
     draw = Random(seed)
@@ -88,7 +88,7 @@ def test_parts_agree_with_the_whole(bug, omitted, tmp_path):
     assert not [str(pair) for pair in compare(trace, 100) if pair.outcome == "wrong"]
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(60))
 def test_a_missing_log_accuses_nobody(seed, tmp_path):
     draw = Random(seed)

@@ -69,7 +69,7 @@ def exit_code(rows, options, folder, number):
         return UNKNOWN  # The table is shown.
 
 
-@pytest.mark.sweep(slow=20)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("truth", [PASSED, VIOLATED])
 @pytest.mark.parametrize("number", range(4))
@@ -79,7 +79,7 @@ def test_a_guess_gives_no_wrong_verdict(name, view_name, truth, number, tmp_path
     assert got in ((truth,) if view_name in DECIDED[truth].get(name, ()) else (truth, UNKNOWN))
 
 
-@pytest.mark.sweep(slow=10)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("truth", [PASSED, VIOLATED])
 @pytest.mark.parametrize("number", range(2))
@@ -111,7 +111,7 @@ def list_holds(truth):
     return [{"node_id": node, "event_type": step} for node, step in steps]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("list_rows", [list_commits, list_holds])
 @pytest.mark.parametrize("truth", [PASSED, VIOLATED])
 def test_commits_and_locks_keep_their_verdicts_too(list_rows, truth, tmp_path):

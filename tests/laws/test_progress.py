@@ -81,7 +81,7 @@ def find_stall(folder, files, names=LINES):
     return tracekit.analyze(paths, lines=templates(names), checks="raft.election-safety").stall
 
 
-@pytest.mark.sweep(slow=15)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("seed", range(60))
 def test_the_stall_is_the_work_that_the_servers_owe(seed, tmp_path):
     hang = ["", *HANGS][seed % 5]
@@ -94,7 +94,7 @@ def test_the_stall_is_the_work_that_the_servers_owe(seed, tmp_path):
         assert stall.waiting == (cluster.victim.name,)
 
 
-@pytest.mark.sweep(slow=15)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("seed", range(60))
 def test_cutting_the_logs_of_a_run_without_faults_never_makes_it_stuck(seed, tmp_path):
     chance = random.Random(seed)
@@ -105,7 +105,7 @@ def test_cutting_the_logs_of_a_run_without_faults_never_makes_it_stuck(seed, tmp
     assert stall is None or not stall.is_stuck
 
 
-@pytest.mark.sweep(quick=1, slow=15)
+@pytest.mark.sweep(quick=1, slow=8)
 @pytest.mark.parametrize("seed", range(60))
 def test_no_choice_of_templates_makes_a_recovered_run_stuck(seed, tmp_path):
     names = random.Random(seed).sample(list(LINES), 14)

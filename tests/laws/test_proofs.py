@@ -28,7 +28,7 @@ def analyze(folder, rows, view, layout):
     return tracekit.analyze(paths, lines=templates, **view.options)
 
 
-@pytest.mark.sweep(slow=30)
+@pytest.mark.sweep(slow=15)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("number", range(18))
 def test_a_proven_bug_never_passes(name, view_name, number, tmp_path):
@@ -46,7 +46,7 @@ def test_a_proven_bug_never_passes(name, view_name, number, tmp_path):
     assert analyze(tmp_path, rows, view, layout).exit_code in allowed, (layout, proofs)
 
 
-@pytest.mark.sweep(slow=20)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("number", range(6))
 def test_a_correct_run_is_never_accused(name, view_name, number, tmp_path):
@@ -62,7 +62,7 @@ def test_a_correct_run_is_never_accused(name, view_name, number, tmp_path):
     assert result.exit_code in ((PASSED, UNKNOWN) if layout.restarts == "unlogged" else (PASSED,))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=9)
 @pytest.mark.parametrize(
     ("name", "bug"), [(name, bug) for name, subject in SUBJECTS.items() for bug in subject.bugs]
 )

@@ -109,7 +109,7 @@ def in_halves(text):
     return text[:middle], text[middle:]
 
 
-@pytest.mark.sweep(slow=8)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("seed", range(100))
 def test_respelling_swaps_no_verdict(seed, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)

@@ -51,7 +51,7 @@ def assert_law(texts, templates, runner, *options):
     return alone
 
 
-@pytest.mark.sweep(slow=14)
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize(("name", "view_name"), VIEWS)
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_each_subject_is_accused_only_of_what_one_test_shows(name, view_name, has_bug, tmp_path):

@@ -22,7 +22,7 @@ def analyze(folder, lines, templates, *, by_process=False, **options):
     return tracekit.analyze(paths, lines=list(templates), **options)
 
 
-@pytest.mark.sweep(slow=23)
+@pytest.mark.sweep(slow=12)
 @pytest.mark.parametrize("seed", range(5 * len(SUBSETS)))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)

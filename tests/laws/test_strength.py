@@ -48,7 +48,7 @@ def assert_rules_are_counted(document):
     ]
 
 
-@pytest.mark.sweep(quick=1, slow=66)
+@pytest.mark.sweep(quick=1, slow=33)
 @pytest.mark.parametrize("name", samples.NAMES)
 def test_the_numbers_of_a_sample_agree_with_its_events_and_checks(name):
     result = samples.result_of(name)
@@ -71,7 +71,7 @@ def test_the_numbers_of_a_sample_agree_with_its_events_and_checks(name):
         assert is_said == (rules.held > 0 and unchecked > 0)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=26)
 @pytest.mark.parametrize(
     "case", [case for case in CASES if case["exit"] == 0][::4], ids=lambda case: case["name"]
 )

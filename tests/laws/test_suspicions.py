@@ -71,7 +71,7 @@ PLAIN = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("reason", DOUBTFUL)
 def test_a_doubtful_violation_is_a_suspicion_that_its_command_confirms(reason, tmp_path):
     result = analyze(tmp_path, {"run.log": timed(DOUBTFUL[reason])})
@@ -92,7 +92,7 @@ def test_a_plain_violation_stands(name, tmp_path):
     assert analyze(tmp_path, {"run.log": timed(PLAIN[name])}).exit_code == 1
 
 
-@pytest.mark.sweep(slow=8)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.usefixtures("in_own_folder")
 @pytest.mark.parametrize("name", [*DOUBTFUL, *PLAIN])
 def test_converting_a_log_neither_confirms_a_suspicion_nor_doubts_a_violation(name):
@@ -135,7 +135,7 @@ def test_every_way_of_reading_tells_suspicions_from_violations(name, monkeypatch
     assert codes == dict.fromkeys(codes, 3 if name in DOUBTFUL else 1)
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.usefixtures("in_own_folder")
 @pytest.mark.parametrize(
     "case",

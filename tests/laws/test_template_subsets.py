@@ -43,7 +43,7 @@ def accusations(result):
     return [violation.summary for check in result.checks for violation in check.violations]
 
 
-@pytest.mark.sweep(slow=32)
+@pytest.mark.sweep(slow=16)
 @pytest.mark.parametrize("seed", range(2000))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
@@ -51,7 +51,7 @@ def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     assert not accusations(analyze(tmp_path, correct_logs(draw), names))
 
 
-@pytest.mark.sweep(slow=8)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("seed", range(200))
 def test_a_correct_run_passes_with_all_templates(seed, tmp_path):
     logs = correct_logs(random.Random(seed))
@@ -74,7 +74,7 @@ def lower(text, before):
     return re.sub(rf"({before})(\d+)", lambda found: f"{found[1]}{int(found[2]) - 1}", text)
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(200))
 def test_a_log_that_counts_from_0_gets_the_same_findings_in_its_own_numbers(seed, tmp_path):
     draw = random.Random(seed)

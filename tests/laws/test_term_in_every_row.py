@@ -78,7 +78,7 @@ def accusations(result):
     return [violation.summary for violation in result.violations]
 
 
-@pytest.mark.sweep(slow=14)
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", range(600))
 def test_no_subset_of_rows_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
@@ -91,7 +91,7 @@ def test_no_subset_of_rows_accuses_a_correct_run(seed, tmp_path):
     assert not accusations(analyze(tmp_path, rows, describe(events, draw.random() < 0.7)))
 
 
-@pytest.mark.sweep(slow=20)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize("seed", range(300))
 def test_a_correct_run_passes_with_all_rows(seed, tmp_path):
     draw = random.Random(seed)
@@ -101,7 +101,7 @@ def test_a_correct_run_passes_with_all_rows(seed, tmp_path):
     assert result.exit_code == 0
 
 
-@pytest.mark.sweep(slow=15)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("seed", range(200))
 def test_no_sample_of_whole_states_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)

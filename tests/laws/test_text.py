@@ -149,7 +149,7 @@ def test_wide_text_without_a_mark_is_refused_by_name_if_it_is_followed():
         follow({"a.log": Script([HEALTHY.encode("utf-16-le")])}, from_=(ByLines((LEADER,)),))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("name", UNDECODABLE)
 def test_undecoded_lines_block_a_pass(judge, name):
     assert judge((HEALTHY + CHATTER).encode() + UNDECODABLE[name] + b"\n") == 3
@@ -228,7 +228,7 @@ def last_call(text, template):
     return trace.processes, trace.get("value").at(0)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=7)
 @pytest.mark.parametrize("mark", ",;=()[]{}<>\"'|#.:!?-")
 def test_full_width_punctuation_ends_a_value_as_its_ascii_form_does(mark):
     full_width = chr(ord(mark) + 0xFEE0)

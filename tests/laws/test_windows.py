@@ -39,7 +39,7 @@ def test_an_old_entry_is_replaced_and_committed():
     assert pair.merged.verdict in ("violated", "unknown")
 
 
-@pytest.mark.sweep(slow=4)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("name", samples.NAMES[::20])
 def test_an_early_event_happens_again(name, tmp_path):
     path = plant(

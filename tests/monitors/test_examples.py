@@ -26,7 +26,7 @@ def simulate(protocol: str, seed: int, mutant: str | None = None, nodes: int = 3
     return protocols()[protocol].simulate(simulation, None)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("protocol", SPECIFICATIONS)
 def test_correct_runs_conform_with_and_without_clocks(protocol: str, seed: int) -> None:

@@ -83,6 +83,7 @@ def test_the_graph_has_the_events_fields_and_survives_graphml():
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:::pydot")
 def test_the_graph_can_be_drawn_and_its_nodes_still_have_a_name():
     trace = tracekit.read_trace("raft-two-leaders-in-term")
     graph = tracekit.Execution(trace).happens_before.to_networkx()

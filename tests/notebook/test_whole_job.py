@@ -30,6 +30,7 @@ def tells_one_story(result, witness, figure, check):
     return witness.process.notna().all()
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     ("protocol", "mutant", "check"),
     [
@@ -99,6 +100,7 @@ def test_a_part_of_a_large_run_never_stands_for_the_whole(monkeypatch):
             call()
 
 
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize(
     ("protocol", "options"),
     [
@@ -143,6 +145,7 @@ def verdicts(source):
     return [(check.check, check.verdict, check.violations_total) for check in checks]
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "source",
     [

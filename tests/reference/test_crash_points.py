@@ -53,7 +53,7 @@ def simulate(name, seed):
     return protocol.simulate(simulation, None)
 
 
-@pytest.mark.sweep(quick=2, slow=28)
+@pytest.mark.sweep(quick=2, slow=14)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("name", SURVIVORS)
 def test_a_protocol_that_tolerates_crashes_tolerates_them_within_steps(name, seed):
@@ -69,7 +69,7 @@ def test_a_protocol_that_tolerates_crashes_tolerates_them_within_steps(name, see
         assert kinds == ["crash", "restart"] * (len(kinds) // 2), process
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("seed", [0, 2])
 def test_pbft_counts_unsent_votes_in_parts_too(seed):
     result = in_parts(simulate("pbft", seed), 500)

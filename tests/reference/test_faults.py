@@ -143,7 +143,7 @@ def test_a_file_that_is_not_a_schedule(text: str, code: str, words: str, tmp_pat
     assert words in str(caught.value)
 
 
-@pytest.mark.sweep(slow=7)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", designs())
 def test_the_schedule_that_help_shows_is_one_for_every_protocol(name: str, tmp_path: Path) -> None:
     file = tmp_path / "faults.toml"

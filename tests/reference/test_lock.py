@@ -269,7 +269,7 @@ def test_a_correct_run_of_the_service(seed: int) -> None:
     assert examined["lock.lease"]["leases"] >= 20
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("fault", LOCK.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = LOCK.simulate(Simulation(3, 3, faults=(fault,), operations=80), None)

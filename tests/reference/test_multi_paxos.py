@@ -251,7 +251,7 @@ def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     assert trace.is_kind(Kind.OK).sum() > 50
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=5)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = PROTOCOL.simulate(Simulation(3, 3, faults=(fault,), operations=120), None)

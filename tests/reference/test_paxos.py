@@ -196,7 +196,7 @@ def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     assert trace.is_kind(Kind.OK).sum() > 120
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=5)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = PROTOCOL.simulate(Simulation(5, 3, faults=(fault,), operations=200), None)

@@ -322,7 +322,7 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
     assert sum(row["name"] == "pbft.execute" for row in rows) >= 8
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     result = analyze(PROTOCOL.simulate(Simulation(4, 3, faults=(fault,), operations=50), None))
@@ -331,7 +331,7 @@ def test_every_fault_is_tolerated(fault: str) -> None:
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize(
     ("strategy", "nodes"), [*((strategy, 4) for strategy in STRATEGIES), ("equivocate", 7)]
 )

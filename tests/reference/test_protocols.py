@@ -53,7 +53,7 @@ def test_a_tiny_run_holds(name: str, operations: int) -> None:
     assert result.exit_code == 0 or (not operations and is_only_untested(result)), result
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=6)
 @pytest.mark.parametrize("name", NAMES)
 def test_the_same_seed_makes_the_same_trace(name: str) -> None:
     simulation = Simulation(protocols()[name].default_nodes, 4, operations=30)

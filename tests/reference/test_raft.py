@@ -66,7 +66,7 @@ def test_clusters_of_other_sizes(nodes: int) -> None:
 ORACLE = {"consistency.linearizable": "stale-read"}
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "settings",
     [

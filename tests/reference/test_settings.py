@@ -74,7 +74,7 @@ print(hashlib.sha256(repr((table.to_pydict(), table.schema.metadata)).encode()).
 """
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("mutant", ["", "forget-vote"])
 def test_the_same_seed_makes_the_same_trace_whatever_the_hash_seed(mutant: str) -> None:
     digests = {

@@ -25,7 +25,7 @@ BOTH = {"chandy-lamport": CHANDY_LAMPORT, "lai-yang": LAI_YANG}
 MUTANTS = [(name, mutant.name) for name, protocol in BOTH.items() for mutant in protocol.mutants]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=8)
 @pytest.mark.parametrize("name", BOTH)
 @pytest.mark.parametrize("seed", range(12))
 def test_a_correct_run_keeps_every_rule(name: str, seed: int) -> None:

@@ -392,7 +392,7 @@ def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> Non
     assert trace.run.quiescent is True
 
 
-@pytest.mark.sweep(slow=19)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("fault", protocols()["abd"].faults)
 def test_every_fault_is_tolerated(store: str, fault: str) -> None:

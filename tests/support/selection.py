@@ -73,6 +73,11 @@ class Search:
     def trials(self, number: int) -> range:
         return range(max(2, number // self.shortening))
 
+    def share(self, inputs: list) -> list:
+        """Returns evenly spaced inputs. The commit chooses the first."""
+        first = Random(os.environ[SEED]).randrange(self.shortening)
+        return inputs[first :: self.shortening]
+
 
 @pytest.fixture
 def search(request: pytest.FixtureRequest) -> Search:

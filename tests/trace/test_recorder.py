@@ -24,6 +24,7 @@ from hypothesis import strategies as st
 
 import tracekit
 from tests.support.platforms import needs_unix
+from tests.support.selection import Search
 from tests.trace.recorded import joined
 from tracekit.api.result import Result
 from tracekit.errors import TracekitError
@@ -368,11 +369,12 @@ class TestRestart:
 
 
 @pytest.mark.slow
-def test_kill_9_loses_nothing_whose_call_had_returned(tmp_path: Path) -> None:
+def test_kill_9_loses_nothing_whose_call_had_returned(tmp_path: Path, search: Search) -> None:
     path = tmp_path / "n1.jsonl"
     random.seed(9)
     known: list[str] = []
-    for _ in range(20):
+    kills = search.trials(20)
+    for _ in kills:
         command = [
             sys.executable,
             "-m",
@@ -392,8 +394,8 @@ def test_kill_9_loses_nothing_whose_call_had_returned(tmp_path: Path) -> None:
         assert set(known) <= names
     trace = joined(path)
     assert trace.seq.tolist() == list(range(len(trace)))
-    assert (trace.kind == 8).sum() == 19
-    assert trace.set_aside.count <= 20
+    assert (trace.kind == 8).sum() == len(kills) - 1
+    assert trace.set_aside.count <= len(kills)
     judged(trace)
 
 

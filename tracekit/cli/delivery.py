@@ -14,24 +14,17 @@ from tracekit.base.words import clean, count
 from tracekit.cli.output import emit
 from tracekit.cli.text import style, width, writable
 from tracekit.errors import TracekitError
-from tracekit.trace.files import kinds
 
 if TYPE_CHECKING:
     from tracekit.inputs.config import Config
     from tracekit.report.ci.baseline import Baseline
     from tracekit.report.ci.groups import RunGroup
     from tracekit.report.ci.outcome import CheckedRun, Outcome
+    from tracekit.trace.files.kinds import FileKind
 
 OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
 LOGS = ("text", "github")
 """The formats that people read too. They go only to standard output."""
-FILE_KINDS = {
-    "json": kinds.RESULT,
-    "jsonl": kinds.RESULT,
-    "junit": kinds.JUNIT,
-    "sarif": kinds.SARIF,
-    "gitlab": kinds.GITLAB,
-}
 
 
 class OutputFile(NamedTuple):
@@ -39,7 +32,7 @@ class OutputFile(NamedTuple):
 
     option: str
     path: str
-    kind: kinds.FileKind | None
+    kind: FileKind | None
 
 
 class Report(NamedTuple):
@@ -52,6 +45,8 @@ class Report(NamedTuple):
 
     def list_files(self) -> list[OutputFile]:
         """Returns the page, and those of its assets that exist already."""
+        from tracekit.trace.files import kinds
+
         files = [OutputFile("--report", self.path, kinds.REPORT)]
         if self.assets is None:
             return files
@@ -106,7 +101,7 @@ class Delivery(NamedTuple):
         if self.baseline:
             sources.add(str(self.baseline.path))
 
-        targets = [OutputFile("--format", file, FILE_KINDS[name]) for name, file in self.files]
+        targets = [OutputFile("--format", file, _kind_of(name)) for name, file in self.files]
         if state:
             targets.append(OutputFile("--state", state, None))
         if report:
@@ -235,11 +230,16 @@ def _print(outcome: Outcome, shown: str) -> None:
             warn(f"note: cannot write the step summary: {error}")
 
 
+def _kind_of(format: str) -> FileKind:
+    from tracekit.trace.files import kinds
+
+    others = {"junit": kinds.JUNIT, "sarif": kinds.SARIF, "gitlab": kinds.GITLAB}
+    return others.get(format, kinds.RESULT)
+
+
 def _write(outcome: Outcome, name: str, path: str) -> None:
     from tracekit.report.ci.outputs import RENDERERS
     from tracekit.trace.files.output import write_whole
 
     text = RENDERERS[name](outcome) + "\n"
-    write_whole(
-        path, lambda file: file.write(text.encode()), FILE_KINDS[name], f"the {name} report"
-    )
+    write_whole(path, lambda file: file.write(text.encode()), _kind_of(name), f"the {name} report")

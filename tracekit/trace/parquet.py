@@ -28,7 +28,6 @@ from tracekit.trace.columns import (
     is_text,
     supported,
 )
-from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.files.storage import RemotePath, as_path
 from tracekit.trace.provenance.accounts import Account, Shape, accounts_from_json
@@ -671,6 +670,8 @@ def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
     TracekitError: TK109 if the file cannot be written, TK305 if it holds something else.
     """
     import pyarrow.parquet as pq
+
+    from tracekit.trace.files import kinds
 
     how = {"compression": "zstd", "row_group_size": 1 << 20, "write_page_checksum": True}
     write_whole(path, partial(pq.write_table, to_table(trace), **how), kinds.PARQUET)

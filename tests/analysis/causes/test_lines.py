@@ -71,7 +71,7 @@ def test_times_of_day_are_compared_only_with_other_times_of_day(tmp_path):
     assert cause(write(tmp_path, LATE, "time of day", client_style="logging")).code == "server"
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("without", [NO_VALUES, ("replica-2.key", "replica-2.value"), ("msg",)])
 def test_messages_lead_to_lines_that_do_not_name_the_write(tmp_path, without):
     assert cause(write(tmp_path, LATE, without=("req", *without))).summary == LATE_SUMMARY
@@ -91,7 +91,7 @@ def test_without_a_server_there_is_no_cause(tmp_path):
     assert cause(write(tmp_path, LATE, without=("node", "req"))) is None
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     ("story", "ahead_ms"), [("had-write", 5000), ("late-write", -5000), ("late-write", -14)]
 )

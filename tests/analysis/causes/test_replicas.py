@@ -32,7 +32,7 @@ def known_values(drawn, server, line=10**9):
     return values
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("wording", WORDINGS)
 def test_values_messages_and_surroundings_are_those_of_the_store(tmp_path, wording):
     store = SplitStore(tmp_path, wording)
@@ -85,7 +85,7 @@ def searched(tmp_path_factory):
     return draw
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=9)
 @pytest.mark.parametrize(
     ("message", "first", "second"),
     [

@@ -186,6 +186,7 @@ def test_a_pipe_that_goes_idle_is_searched():
         assert run.end() == 0, run.text
 
 
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(("horizon", "verdict"), [(5000, "violated"), (5, "unknown")])
 def test_resuming_does_not_make_a_stuck_run_pass(horizon, verdict):
     append(*stamp(HEALTHY + STALLED))

@@ -78,7 +78,7 @@ def ids_of(violations):
     return {violation.facts["id"] for violation in violations}
 
 
-@pytest.mark.sweep(quick=1, slow=16)
+@pytest.mark.sweep(quick=1, slow=8)
 @pytest.mark.parametrize("seed", range(200))
 def test_the_rules_agree_with_their_definitions(seed):
     lines = random_lines(random.Random(seed))

@@ -8,7 +8,7 @@ from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.support.case_manifests import CASES
 
 
-@pytest.mark.sweep(quick=1, slow=120)
+@pytest.mark.sweep(quick=1, slow=60)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, shared, monkeypatch, capsys):
     whole_code, result = shared.result(case)

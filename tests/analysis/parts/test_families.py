@@ -3,6 +3,7 @@
 The written cases are runs in which a rule reads something outside its part.
 """
 
+from functools import partial
 from pathlib import Path
 from random import Random
 
@@ -54,12 +55,12 @@ def test_mutants_and_samples_in_parts_get_the_whole_verdicts_or_unknown(search):
         if name != "raft"
         for mutant in one.mutants
     )
-    traces = [
-        *(simulated(*mutant) for mutant in mutants),
-        *map(read_trace, sorted(SAMPLES.glob("*.parquet"))),
+    makers = [
+        *(partial(simulated, *mutant) for mutant in mutants),
+        *(partial(read_trace, path) for path in sorted(SAMPLES.glob("*.parquet"))),
     ]
-    seeds = range(0, len(traces), search.shortening)
-    pairs = [pair for seed in seeds for pair in compared(traces[seed], seed)]
+    seeds = range(0, len(makers), search.shortening)
+    pairs = [pair for seed in seeds for pair in compared(makers[seed](), seed)]
     outcomes(pairs)
     split = really_split(pairs)
     violated = [pair for pair in split if pair.whole.violations]
@@ -83,7 +84,7 @@ def test_recordings_that_lack_events_get_the_whole_verdicts_or_unknown(name):
     assert outcomes(pairs)["equal"] > 0.7 * len(pairs)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     "make",
     [

@@ -58,7 +58,7 @@ def counts(trace):
     return [(one.total, one.used, one.ignored, one.templates) for one in trace.accounts]
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("system", IN_PIECES)
 def test_resumed_pieces_have_the_events_and_counts_of_the_whole_log(system, seed=0):
     path = write(system, True, seed)[0]

@@ -131,7 +131,7 @@ RUNS = {
 }
 
 
-@pytest.mark.sweep(slow=36)
+@pytest.mark.sweep(slow=18)
 @pytest.mark.parametrize("name", RUNS)
 def test_a_pass_is_earned(analyze, name):
     templates, lines, code, words = RUNS[name]

@@ -135,7 +135,7 @@ def simulate(seed):
 SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 24))]
 
 
-@pytest.mark.sweep(slow=18)
+@pytest.mark.sweep(slow=9)
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("last", ["kill_follower", "kill_majority", "shut_down"])
 def test_the_outages_are_those_that_happened(tmp_path, seed, last):
@@ -150,7 +150,7 @@ def test_the_outages_are_those_that_happened(tmp_path, seed, last):
     assert [outage.least_ns / 1e9 for outage in result.outages] == truth
 
 
-@pytest.mark.sweep(slow=8)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_excerpt_that_ends_in_an_outage_passes(tmp_path, seed):
     cluster = simulate(seed)
@@ -162,7 +162,7 @@ def test_no_excerpt_that_ends_in_an_outage_passes(tmp_path, seed):
     assert check(paths)["progress"].verdict != "holds"
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("stamp", STAMPS)
 def test_an_outage_has_the_times_of_day_in_its_log(tmp_path, stamp):
     cluster = Cluster()

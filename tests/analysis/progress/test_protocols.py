@@ -135,7 +135,7 @@ def test_only_a_deadlock_is_stuck_at_once(analyze, name: str) -> None:
     assert bool(stall and stall.is_stuck) == (name == "cycle")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=8)
 @pytest.mark.parametrize("name", HARMLESS)
 def test_work_that_is_not_owed_is_not_stuck(analyze, name: str) -> None:
     assert analyze(*HARMLESS[name]).stall is None

@@ -96,7 +96,7 @@ def test_the_way_a_log_is_stored_does_not_matter(store):
     assert summarize_files([path]) == plain
 
 
-@pytest.mark.sweep(quick=2, slow=50)
+@pytest.mark.sweep(quick=2, slow=25)
 @pytest.mark.parametrize("seed", range(150))
 def test_any_lines_give_printable_text_that_fits(seed):
     draw = random.Random(seed)

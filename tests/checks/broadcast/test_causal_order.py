@@ -211,7 +211,7 @@ def test_channels_may_be_declared_causal():
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("mutant", [None, "fifo-only", "skips-ahead"])
 def test_split_and_followed_runs_have_the_verdict_of_the_whole_run(mutant, tmp_path):
     trace = simulate(mutant)

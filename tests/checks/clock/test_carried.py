@@ -182,7 +182,7 @@ def test_carried_timestamps_are_stored(clock, suffix, tmp_path):
     assert np.array_equal(send_of, Execution(build(exchange())).messages.send_of)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("rows", [exchange(), without_merge(exchange())], ids=["right", "wrong"])
 @pytest.mark.parametrize("clock", CLOCKS)
 def test_split_and_followed_runs_agree(clock, rows, tmp_path):

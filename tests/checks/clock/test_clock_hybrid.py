@@ -181,7 +181,7 @@ class TestAgainstTheDefinition:
         assert result.violations_total == 1, result.violations
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=2, slow=3)
 @pytest.mark.parametrize("recorder", RECORDERS, ids=str)
 @examples(60)
 @given(drawn=runs(), timed=st.booleans())

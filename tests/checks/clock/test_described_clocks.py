@@ -89,7 +89,7 @@ def run_of(action, clock):
     return only(rows, "step", "got", clock)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("complete", [False, True])
 @pytest.mark.parametrize("clock", CLOCKS)
 @pytest.mark.parametrize("action", VERBS)

@@ -85,7 +85,7 @@ def test_outside_an_analysis_only_the_limit_of_a_search_applies():
         assert budget.seconds == 5.0
 
 
-@pytest.mark.sweep(quick=1, slow=66)
+@pytest.mark.sweep(quick=1, slow=33)
 @pytest.mark.parametrize("sample", SAMPLES, ids=lambda path: path.stem)
 def test_a_sample_loses_nothing_and_needs_no_allowance_for_its_verdicts(sample, request):
     trace = read_trace(sample)

@@ -98,7 +98,7 @@ def search_fewest_losses(model: str, calls: list[Call]) -> int:
     return len(writes) - max(len(kept) for kept in subsets if explains(model, kept, calls))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("model", UPDATES)
 def test_the_count_is_the_fewest_losses_that_explain_the_final_reads(model: str) -> None:
     rng = random.Random(model)

@@ -142,7 +142,7 @@ def test_a_client_with_several_open_calls_raises_no_alarm(style: str, seed: int)
     ]
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("style", ["timeouts", "pipeline", "threads"])
 @pytest.mark.parametrize("stale", [False, True])

@@ -70,6 +70,7 @@ def test_no_false_alarm_with_parts_of_small_runs_left_out(
         assert not violated(part, "dht")
 
 
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("seed", [23, 78, 151])
 def test_a_log_may_end_at_any_event(seed: int) -> None:
     whole = trace(run(seed, mistakes=False))

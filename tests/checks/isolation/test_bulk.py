@@ -191,7 +191,7 @@ def test_integers_get_the_codes_of_their_strings() -> None:
         assert values.code(f"0{added}") == 3 + added
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_levels_need_no_implied_edges(workload: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(strong, "MIN_SHORTENED", 0)

@@ -13,7 +13,7 @@ from tests.support.selection import Search
 from tests.support.strategies import examples
 
 
-@pytest.mark.sweep(quick=1, slow=3)
+@pytest.mark.sweep(quick=1, slow=2)
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_levels_agree_with_their_definitions(workload: str, search: Search) -> None:
     violated = []

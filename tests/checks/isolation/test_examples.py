@@ -200,7 +200,7 @@ def test_a_snapshot_store_passes_snapshot_isolation_but_not_serializability(
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("lists", [False, True])
 @pytest.mark.parametrize("timed", [False, True])
 def test_no_alarm_where_events_are_left_out(tmp_path: Path, lists: bool, timed: bool) -> None:

@@ -116,7 +116,7 @@ def test_parts_agree_with_the_whole_run(name: str) -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=12)
 @pytest.mark.parametrize("name", CASES)
 def test_a_followed_run_agrees_with_the_whole_run(name: str, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))

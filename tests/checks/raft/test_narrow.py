@@ -21,7 +21,7 @@ def findings(path: Path) -> list[Any]:
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=11)
 @pytest.mark.parametrize("path", SAMPLES, ids=lambda path: path.stem)
 def test_wide_integers_give_the_same_results(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     usual = findings(path)

@@ -99,7 +99,7 @@ def test_a_correct_raft_passes(tmp_path: Path, seed: int, messages: bool, compac
         assert result[f"raft.{rule}"].verdict is Verdict.HOLDS
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("seed", [0, 1, 8, 20])
 def test_states_show_the_same_broken_rules_as_a_full_recording(tmp_path: Path, seed: int) -> None:
     machine = Observed(tmp_path)

@@ -40,7 +40,7 @@ def damaged(trace: Trace, keep_fields: bool) -> Iterator[Trace]:
         yield replace(trace.select(kept), complete=False)
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=3, slow=43)
 @pytest.mark.parametrize("name", WITH_EXAMPLE)
 def test_reasons_and_assumptions_have_codes(name: str) -> None:
     check = checks()[name]

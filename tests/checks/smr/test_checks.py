@@ -156,7 +156,7 @@ def test_skipped_rows_may_explain_a_violation_of_order() -> None:
 EXTREMES = (-(2**63), -1, 0, 2**62, 2**63 - 1)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:

@@ -278,7 +278,7 @@ def test_a_split_run_gets_the_same_verdict() -> None:
     assert {pair.whole.verdict for pair in pairs} >= {Verdict.HOLDS, Verdict.VIOLATED}
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("is_split", [False, True])
 def test_a_followed_run_gets_the_same_verdict_and_no_early_alarm(
     is_split: bool, tmp_path: Path

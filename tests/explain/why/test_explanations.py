@@ -197,7 +197,7 @@ def test_a_violated_history_never_has_all_its_responses_allowed() -> None:
     assert seen[LINEARIZABLE] and seen["violation"] and len(seen) > 3
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "model",
     ["sequential", "causal-convergence", "causal-memory", "causal", "pram", "read-your-writes"],
@@ -255,7 +255,7 @@ def test_sentences_about_sessions_are_true(model: str) -> None:
     assert missed > 3
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "workload", ["registers", "lists", "repeated values", "scans", "sets", "counters"]
 )

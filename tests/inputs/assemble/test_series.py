@@ -109,7 +109,7 @@ def test_a_stale_read_never_becomes_the_initial_value(scheme: str, reader: str) 
     assert code == 0 and "5 operations" in output, output
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("scheme", ["kubelet", "olddir", "folders"])
 @pytest.mark.parametrize("reader", ["native", "mapped", "drafted"])
 @pytest.mark.parametrize(("cut", "option"), [(5, ""), (6, "--join")])

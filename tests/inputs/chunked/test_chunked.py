@@ -26,6 +26,7 @@ from tests.inputs.chunked.support import (
 )
 from tests.inputs.read.mappings.tables import HEADER, mapping
 from tests.support.case_manifests import CASES
+from tests.support.selection import Search
 from tracekit.cli.main import main
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader, jepsen, read_in_chunks
@@ -114,7 +115,7 @@ def _logs_of_cases() -> dict[Path, list[str]]:
 
 
 @pytest.mark.slow
-def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch, search: Search) -> None:
     # Only whole files get the times that order them among other files.
     for reader in ("log", "history"):
         monkeypatch.setattr(
@@ -125,7 +126,7 @@ def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tracekit.inputs.whole.one_file.in_real_order", lambda log, file: log)
     compared = 0
     doubted = set()
-    for path, formats in _logs_of_cases().items():
+    for path, formats in search.share([*_logs_of_cases().items()]):
         try:
             whole = read_traces(path, formats)[0]
         except TracekitError:
@@ -146,7 +147,7 @@ def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
                 path
             )
             compared += 1
-    assert compared > 90
+    assert compared > 90 / search.shortening
     # Only later lines show that the times order each of these.
     assert doubted <= {"call-and-answer-written-together", "timestamp-column-rows-by-client"}
 
@@ -268,7 +269,7 @@ def test_a_doubt_withdraws_a_pass() -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "lines",
     [

@@ -176,13 +176,13 @@ class TestEveryPlace:
         assert place.analyze("x//a b+%20é#.log").exit_code == 1
         assert len(place.find("x//*.log")) == 1
 
-    @pytest.mark.sweep(quick=7)
+    @pytest.mark.sweep(quick=7, slow=14)
     @pytest.mark.parametrize("codec", CODECS)
     @pytest.mark.parametrize("hole", [1, len(LONG_HOLE)])
     def test_contents_are_decompressed_and_lose_their_hole(self, place, codec, hole):
         assert place.read_back(CODECS[codec](bytes(hole) + FRESH + b"\0\n")) == FRESH + b"\0\n"
 
-    @pytest.mark.slow
+    @pytest.mark.sweep(slow=3)
     @pytest.mark.parametrize("codec", ["plain", "gzip"])
     def test_a_rotated_log_with_holes_is_one_log(self, place, codec):
         result = place.analyze_rotated(
@@ -311,6 +311,7 @@ class TestObjectStorage:
         for name in ("logs.tar/a.log", "logs.tar/*.log", "table"):
             assert bucket.analyze(folder + name).exit_code == 1
 
+    @pytest.mark.sweep(slow=1)
     @pytest.mark.parametrize(
         "settings",
         [

@@ -35,7 +35,7 @@ def pieces(names: str, read: int, times: tuple[str, ...] = TIMES) -> None:
     save({"m.toml": CALLS})
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("names", [
     "app.log.2.gz app.log.1 app.log", "app.log.10 app.log.9 app.log.8", "app.log.1 app.log.2 app.log",
     "app.2.log app.1.log app.log", "app.log-20260304.gz app.log-20260305 app.log",

@@ -39,7 +39,7 @@ def calls(*, stale: bool) -> pa.Table:
     })  # fmt: skip
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("stale", [False, True])
 @pytest.mark.parametrize("format", [(), "infer", "m.toml", "csv.toml"])
 def test_own_columns_in_every_kind_of_table(format, stale: bool) -> None:
@@ -219,7 +219,7 @@ def test_a_trace_as_a_spreadsheet_saves_it(above: str, delimiter: str) -> None:
     assert f"run.csv:{above.count(chr(10)) + 7}" in output
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 @pytest.mark.parametrize(("unit", "write"), [
     ("s", lambda k: f"{8 + k // 2},{k % 2 * 500:03}"),

@@ -88,7 +88,7 @@ def test_bulk_reading_equals_reading_value_by_value(
         assert outcome(read, path, piece, bulk=True) == outcome(read, path, piece), seed
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     ("read", "write"),
     [

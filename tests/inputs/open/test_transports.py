@@ -117,7 +117,7 @@ def verdict(options=""):
 # Losses
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("style", STYLES)
 def test_dropped_messages_count_like_a_gap(style):
     journal(style, STALE)

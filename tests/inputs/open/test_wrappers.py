@@ -52,7 +52,7 @@ def test_each_source_is_a_process(wrapper: str, option: str) -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("wrapper", ["compose", "journald", "grep"])
 def test_a_saved_draft_reads_the_file_again(wrapper: str) -> None:
     save({"bad.log": wrapped(wrapper, elections(1))})

@@ -68,7 +68,7 @@ def test_every_reader_parses_every_spelling(spell):
         ] * 2, (file, mapping)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
 def test_a_draft_finds_times_in_every_spelling(spell):
     for read, expected in (("elm", 0), ("oak", 1)):

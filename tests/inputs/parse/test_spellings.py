@@ -16,7 +16,7 @@ def written(spelling, offsets):
     return [spell(START + timedelta(milliseconds=ms), spelling) for ms in offsets]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=8)
 @pytest.mark.parametrize("spelling", KNOWN)
 def test_a_known_spelling_gives_the_exact_times(spelling):
     days = [0] if spelling.startswith("%H") else [0, 1, 30]

@@ -104,7 +104,7 @@ def test_certain_links_are_true_and_guesses_make_no_cycle(seed):
     assert certain
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("name", protocols())
 def test_reference_runs_get_their_true_sends(name):
     calm = simulate(name, 0, is_calm=True, operations=30)
@@ -115,7 +115,7 @@ def test_reference_runs_get_their_true_sends(name):
         assert counts["wrong"] == score(faulty, clock)["wrong"] == 0
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=6)
 @pytest.mark.parametrize("name", protocols())
 def test_no_check_reads_a_guess_and_certain_links_accuse_nobody(name, monkeypatch):
     monkeypatch.setattr(HappensBefore, "guesses", property(lambda _: pytest.fail("it guessed")))

@@ -238,7 +238,7 @@ def simulate(rng, style, drops):
     return lines, states["a"] == states["b"] == states["c"]
 
 
-@pytest.mark.sweep(quick=1, slow=41)
+@pytest.mark.sweep(quick=1, slow=21)
 @pytest.mark.parametrize("style", ["often", "at the end", "on change"])
 @pytest.mark.parametrize("seed", range(200))
 def test_the_verdict_is_that_of_the_real_final_states(judge, seed, style):
@@ -254,7 +254,7 @@ def test_the_verdict_is_that_of_the_real_final_states(judge, seed, style):
     )
 
 
-@pytest.mark.sweep(quick=1, slow=41)
+@pytest.mark.sweep(quick=1, slow=21)
 @pytest.mark.parametrize("style", ["often", "rarely", "at the end", "on change"])
 @pytest.mark.parametrize("seed", range(200))
 def test_a_correct_store_is_not_accused_when_lines_are_lost(judge, seed, style):

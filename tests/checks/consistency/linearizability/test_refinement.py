@@ -174,7 +174,7 @@ def test_refinement_agrees_with_the_exact_sweep_however_little_it_starts_with(mo
         assert violated > 50
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=13)
 @pytest.mark.parametrize("seed", range(40))
 def test_jepsens_register_test_is_decided_in_few_steps(seed, tmp_path: Path):
     test = RegisterTest.draw(seed)

@@ -84,7 +84,7 @@ def is_violated(check, execution):
     return checks()[check].run(execution, execution.options).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.sweep(quick=1, slow=39)
+@pytest.mark.sweep(quick=1, slow=20)
 @pytest.mark.parametrize("seed", range(3000))
 def test_the_search_agrees_with_trying_every_choice(seed):
     """These histories are too long for the definitions, and have messages and deletes."""

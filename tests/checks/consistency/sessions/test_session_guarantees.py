@@ -195,7 +195,7 @@ def test_components_and_cycles_agree_with_networkx(edges: list[tuple[int, int]])
         assert len(steps) == min(map(len, nx.simple_cycles(graph.subgraph(component))))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("seed", range(5))
 def test_compiled_kernels_find_one_stale_read_among_many_operations(seed: int) -> None:
     """A single store answers, so all four hold; then one read goes back to a value replaced long

@@ -112,6 +112,7 @@ SEPARABLE = [
 ]
 
 
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize(("line", "say"), SEPARABLE)
 def test_passing_tests_are_not_accused_and_each_reading_has_its_option(line, say):
     record(line, SAY=say)
@@ -128,7 +129,7 @@ def test_passing_tests_are_not_accused_and_each_reading_has_its_option(line, say
         assert verdict(*options, "--separate-tests") == HOLDS
 
 
-@pytest.mark.sweep(slow=4)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(("line", "say"), SEPARABLE)
 def test_a_bug_within_one_test_is_violated_and_told_by_its_own_lines(line, say):
     record(line, SAY=say, BUG="1")
@@ -161,7 +162,7 @@ def test_naming_several_logs_does_not_say_that_tests_share_their_servers():
     assert tracekit.analyze(tracekit.read_trace("run.parquet"), join=True).exit_code == VIOLATED
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("prefix", ["#12 3.456 ", "2027-01-03T07:09:00.123456Z 01O ", "[unit] "])
 @pytest.mark.parametrize("line", ["go test -v -run Subtests", "pytest -v -s", "unittest -v"])
 @pytest.mark.parametrize(("bug", "expected"), [("", UNKNOWN), ("1", VIOLATED)])
@@ -187,7 +188,7 @@ def test_converting_changes_no_verdict(bug, expected):
     assert command("analyze", "run.parquet", "--separate-tests")[0] == (expected if bug else HOLDS)
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("verbose", ["", "-v"])
 @pytest.mark.parametrize(
     ("failure", "shown"),
@@ -215,6 +216,7 @@ def test_a_failure_of_go_has_its_reason_or_place_on_the_first_screen(failure, sh
     assert verdict(*QUESTIONS["leaders"]) == HOLDS
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "line",
     [

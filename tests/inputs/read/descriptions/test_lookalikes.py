@@ -76,7 +76,7 @@ LIKE_TIMES = [
 ]  # fmt: skip
 
 
-@pytest.mark.sweep(slow=18)
+@pytest.mark.sweep(slow=9)
 @pytest.mark.parametrize("layout", ["{process} VERB {value}", "{value} VERB by {process}"])
 @pytest.mark.parametrize("numbers", [(2, 5), (5, 2)])
 @pytest.mark.parametrize("spelling", LIKE_TIMES)

@@ -42,7 +42,7 @@ def both_apply(*steps):
     return " / ".join([TWO, *(f"{server} applies {step}" for server in "ab" for step in steps)])
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=13)
 @pytest.mark.parametrize("form", ["plain", "from 0", "groups from 0"])
 @pytest.mark.parametrize(
     ("log", "expected", "says"),

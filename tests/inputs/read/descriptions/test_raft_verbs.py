@@ -136,7 +136,7 @@ def test_a_symptom_names_the_lines_to_describe_next():
     assert "a follower stores" not in output
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("nobody", ["-1", "S-1", "nil", "<nil>", "None", "null", '""', "[]", ""])
 def test_a_word_for_nobody_is_no_vote(nobody):
     line = "{process} T{term} votedFor={candidate} => vote"

@@ -63,7 +63,7 @@ PRINTED = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", FLUSHED)
 def test_a_flushed_block_is_doubted_and_can_be_dropped(name):
     logs, lines = FLUSHED[name]

@@ -62,7 +62,7 @@ def all_do(text):
 X1, Y1, X2 = map(all_do, ("applies x 1", "applies y 1", "applies x 2"))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=16)
 @pytest.mark.parametrize("verbose", [False, True])
 @pytest.mark.parametrize(
     ("tests", "runs", "expected"),
@@ -221,7 +221,7 @@ def correct_output(seed):
     return log, [line for line in templates(log) if "leads" in line or rng.random() < 0.5]
 
 
-@pytest.mark.sweep(slow=10)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("seed", range(70, 100))
 def test_correct_tests_are_never_accused(seed):
     log, lines = correct_output(seed)

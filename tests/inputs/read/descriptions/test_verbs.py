@@ -18,7 +18,7 @@ from tests.inputs.read.descriptions.support import (
 )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=17)
 @pytest.mark.parametrize("name", CASES)
 def test_a_correct_log_holds_and_a_planted_bug_is_caught(name):
     logs, lines, bug = CASES[name]

@@ -43,7 +43,7 @@ def history(clothes: str, *, stale: bool) -> list[str]:
     return [header, *map(line, calls(stale=stale))]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("clothes", HISTORIES)
 def test_a_stale_read(clothes: str) -> None:
     right, wrong = (

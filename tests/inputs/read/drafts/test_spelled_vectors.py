@@ -66,7 +66,7 @@ def verdicts_of(folder, clock, has_locks):
     return verdicts
 
 
-@pytest.mark.sweep(slow=26)
+@pytest.mark.sweep(slow=13)
 @pytest.mark.parametrize("has_locks", [True, False])
 @pytest.mark.parametrize("label", ["vc=", "vector clock: ", "clock ", "ts="])
 @pytest.mark.parametrize("spelling", VECTORS)
@@ -74,7 +74,7 @@ def test_a_vector_clock_is_checked(tmp_path, label, spelling, has_locks):
     assert verdicts_of(tmp_path, label + spelling, has_locks) == ["holds", "violated"]
 
 
-@pytest.mark.sweep(slow=8)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("has_locks", [True, False])
 @pytest.mark.parametrize("label", ["lamport=", "Lamport clock ", "clock="])
 @pytest.mark.parametrize(
@@ -96,6 +96,7 @@ def verdict_of_two(folder, clock, last):
     return tracekit.analyze(log).verdict.value
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "clock", ["vc={},{}", "vc=n1:{},n2:{}", "n1:{},n2:{}", "clock [0,0] [{},{}]"]
 )

@@ -17,7 +17,7 @@ def test_a_correct_and_a_buggy_run(style, tmp_path):
     assert judge(style, tmp_path)[1] == [(0, "holds"), (1, "violated")]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "style", ["vector_map_without_ids", "vector_nested", "snapshot_with_clocks", "store_table"]
 )

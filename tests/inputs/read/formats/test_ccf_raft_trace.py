@@ -222,7 +222,7 @@ def test_planted_bugs(
     assert check in {c.check for c in cluster.analyze(tmp_path).required if c.violations}
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @schemas
 def test_parts_of_a_correct_run_show_no_violation(tmp_path: Path, tag: str) -> None:
     cluster = failover(tag)

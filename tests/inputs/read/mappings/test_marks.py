@@ -197,7 +197,7 @@ def test_a_mark_does_not_prolong_a_lease(
     assert outcome(tmp_path, lines(PATRONI, *messages), successor) == expected
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     ("name", "system"),
     [

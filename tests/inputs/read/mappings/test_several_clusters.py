@@ -51,7 +51,7 @@ def exit_code(folder: Path, text: str, **options: object) -> int:
     return tracekit.analyze(folder / "run.out", **options).exit_code
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_a_header_separates_tests_but_hides_no_bug_within_one(runner: str, tmp_path: Path) -> None:
     start, header, expected = RUNNERS[runner]

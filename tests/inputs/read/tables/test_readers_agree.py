@@ -62,7 +62,7 @@ def test_an_exponent_makes_a_number_only_in_cells_that_hold_json(stale, expected
     assert [result.exit_code for result in results] == expected
 
 
-@pytest.mark.sweep(slow=20)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize(("format", "name"), [case for case in CASES if case != EXPONENT])
 def test_both_readers_give_the_same_rows_and_the_right_verdict(format, name, monkeypatch):
     for stale in (False, True):

@@ -51,6 +51,7 @@ def scan(tmp_path, monkeypatch, lines, is_json, is_compiled):
     return scanning.scan(Text(tmp_path / "history", "\n".join(lines).encode()), as_json=is_json)
 
 
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("is_compiled", [False, True])
 @pytest.mark.parametrize("is_json", [False, True])
 @pytest.mark.parametrize("seed", range(3))
@@ -73,6 +74,7 @@ def test_the_values_of_maps(tmp_path, monkeypatch, seed, is_json, is_compiled):
         assert cells_of(maps.columns[key]) == expected
 
 
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("is_compiled", [False, True])
 @pytest.mark.parametrize("is_json", [False, True])
 @pytest.mark.parametrize("seed", range(3))

@@ -46,7 +46,7 @@ def joined(first, second, form=SECONDS, options=""):
     return run(f"analyze b.txt a.txt --join {options}")[0]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("form", FORMS)
 def test_times_order_different_files(form):
     assert joined(WRITES, [(1, "read", 4, 20, 25)], form) == 1

@@ -91,6 +91,7 @@ def test_a_line_is_parsed_as_if_it_were_alone(seed, tmp_path):
         assert (state.term, state.role, state.commit, snapshot, log) == plain_state
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("seed", range(5))
 def test_replaying_the_events_gives_each_printed_log(seed, tmp_path, monkeypatch):
     path = tmp_path / "run.log"

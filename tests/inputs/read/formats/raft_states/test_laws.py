@@ -59,7 +59,7 @@ def test_such_a_run_is_accused_without_its_voters(tmp_path):
     assert result.verdict is tracekit.Verdict.VIOLATED
 
 
-@pytest.mark.sweep(slow=8)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("style", STYLES)
 @pytest.mark.parametrize("seed", range(20))
 def test_a_correct_raft_passes_in_a_file_for_each_server(seed, style, tmp_path):
@@ -71,7 +71,7 @@ def test_a_correct_raft_passes_in_a_file_for_each_server(seed, style, tmp_path):
         assert result.verdict is tracekit.Verdict.HOLDS, result
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("skew_ms", [-5000, -7, 7, 5000])
 @pytest.mark.parametrize("seed", range(20))
 def test_clocks_that_differ_and_missing_files_accuse_nobody(seed, skew_ms, tmp_path):
