@@ -186,7 +186,7 @@ def request(number: int, size: int | None = None) -> bytes:
 def test_acknowledged_spans_are_in_the_file(tmp_path: Path) -> None:
     spans = [span(1, "client", 1, 9), span(2, "server", 2, 8, 1, "b")]
     first, second = (json.dumps(otlp([one])).encode() for one in spans)
-    (tmp_path / "spans.pb").write_text("an older recording")
+    (tmp_path / "spans.pb").write_bytes(LOSS_MARK)  # as in an older recording
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
         assert receiver.server_address[0] == "127.0.0.1"
         assert post(receiver, gzip.compress(first), encoding="gzip") == 200
