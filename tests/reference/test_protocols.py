@@ -137,10 +137,6 @@ def section_of_mutants(name: str) -> str:
     return page.partition(f"## {name}\n")[2].partition("\n## ")[0]
 
 
-RETRY_FOR_LONG = ("promise-before-comparing", "trust-digest", "accept-second", "drop-prepared")
-"""Their clients retry for hundreds of thousands of events, and any seed shows their bug."""
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_the_documented_seed_violates_the_bold_check(
@@ -153,11 +149,18 @@ def test_the_documented_seed_violates_the_bold_check(
 
     path = str(tmp_path / "run.parquet")
     command = ["simulate", name, "--mutant", mutant, "--seed", cells[-1], "-o", path]
-    if mutant in RETRY_FOR_LONG and not search.is_full:
-        command += ["--operations", "100"]
-    assert CliRunner().invoke(tracekit_command, command).exit_code == 0
-    result = analyze(path, check=[check])
-    assert result[check].violations, f"the page is stale: python -m reference_impls.matrix {name}"
+
+    def is_caught(*options: str) -> bool:
+        assert CliRunner().invoke(tracekit_command, [*command, *options]).exit_code == 0
+        return bool(analyze(path, check=[check])[check].violations)
+
+    # If every run shows the bug, the seed is of no interest, and a short run usually does too.
+    runs = re.search(r"(\d+) runs", cells[0])[1]
+    may_be_short = f"**{runs}**" in cells and not search.is_full
+    is_caught_early = may_be_short and is_caught("--operations", "100")
+    assert is_caught_early or is_caught(), (
+        f"the page is stale: python -m reference_impls.matrix {name}"
+    )
 
 
 def test_the_page_of_mutants_shows_each_one_caught() -> None:
