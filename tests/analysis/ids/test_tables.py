@@ -138,6 +138,7 @@ def test_a_draft_counts_only_if_it_decides(container):
 @pytest.mark.parametrize(("header", "whole", "wide", "code"), [
     ("order_id,message", "7,charged", "7,charged, after a retry", 1),
     ("order_id,message", "7,charged", "8,charged, after a retry", 0),
+    ("time,order_id,message", "1,7,charged", "2,7,charged, after a retry\n,,\n,,", 1),
     ("order_id;message", "7;charged", "7;charged; again; and again", 1),
     ("shop,order_id,event,note", "north,7,charged,ok", "north,7,charged,late, sorry", 1),
     (",order_id,message", "0,7,charged", "1,7,charged, after a retry", 1),

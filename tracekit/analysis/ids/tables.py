@@ -39,6 +39,7 @@ from tracekit.inputs.read.records import finding
 from tracekit.inputs.read.records.roles import list_times, names_own_time, unit_of
 from tracekit.inputs.read.records.table import SAMPLE, RecordTable, as_ids
 from tracekit.inputs.read.tables.as_text import as_json_lines
+from tracekit.inputs.read.tables.dialect import EMPTY_ROW
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.order.precedence.real_time import Direction, direction_of_steps
 from tracekit.trace.columns import matching
@@ -164,7 +165,9 @@ def _join_long_cells(
     kept = np.flatnonzero(~records.is_layout)
     if len(kept) == len(lines) - 1:
         return lines.take(kept), kept
-    texts = pc.if_else(pc.equal(lines.texts, lines.texts[header]), "", lines.texts)
+    is_header = pc.equal(lines.texts, lines.texts[header])
+    is_empty = records.is_layout & matching(lines.texts, EMPTY_ROW)
+    texts = pc.if_else(pc.or_(is_header, is_empty), "", lines.texts)
     parts = pa.LargeListArray.from_arrays(concat(kept, len(lines)), texts)
     joined = pc.ascii_rtrim_whitespace(pc.binary_join(parts, pa.scalar(" ", TEXT)))
     return replace(lines, numbers=lines.numbers[kept], texts=joined), kept
