@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation
+from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.files import as_quoted
 from tracekit.inputs.lines.table import LineTable
@@ -62,7 +62,7 @@ class ServiceLog:
     is_torn: whether the last line lacks its line feed.
     losses: describes what is known to be missing, if anything is.
     lacks_wording: whether the events were made from lines whose other words are gone.
-    file: what it shares with the logs whose lines are numbered with its own, if any are.
+    file: the file in which its lines are numbered. It is empty for spans and other events.
     """
 
     writer: str
@@ -124,14 +124,17 @@ class Journal:
 
     @classmethod
     def merge(cls, logs: Sequence[ServiceLog]) -> Journal:
-        """Merges logs by time. Each one that is in order keeps its order, and so do a file's ties."""
+        """Merges logs by time. Each one that is in order keeps its order.
+
+        Lines of one file that have equal times stay as they were written.
+        """
         sizes = np.array([len(log.table) for log in logs], np.int64)
         times = _join(
             [np.maximum.accumulate(log.times) if log.is_in_order else log.times for log in logs]
         )
         file = np.repeat(_number_files(logs), sizes)
         numbers = _join([np.maximum.accumulate(log.table.numbers) for log in logs])
-        as_written = np.argsort((file << 33) + numbers, kind="stable")
+        as_written = order_by(file, numbers)
         rank = np.argsort(times[as_written], kind="stable")
         order = as_written[rank]
         log = np.repeat(np.arange(len(logs)), sizes)[order]

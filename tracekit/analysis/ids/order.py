@@ -59,12 +59,14 @@ class Order:
         self._resolution_ns = max(log.resolution_ns for log in self._logs)
         self.slack_ns = self._resolution_ns + (self._skew_ns or LOGGING_DELAY_NS)
 
-        # A strand is the lines of one id whose order is exact. It is that of their ranks.
+        # A strand is the lines of one id whose order is exact. Their ranks give that order.
         if declared == "lines":
-            log_of_row, ranks = journal.file, journal.rank[rows]
+            log_of_row = journal.file
+            ranks = journal.rank[rows]
             is_in_order = np.ones(len(rows), np.bool_)
         else:
-            log_of_row, ranks = journal.log, rows
+            log_of_row = journal.log
+            ranks = rows
             is_in_order = journal.spread([log.is_in_order for log in journal.logs])[rows] > 0
             is_in_order &= declared != "times"
         self.has_one_log = log_of_row.min() == log_of_row.max()
@@ -99,6 +101,7 @@ class Order:
 
     def _is_below(self, stop: Int64) -> Bool:
         """Returns which lines have a partner of a higher rank in their strand, before a row."""
+        # The strand is in the high bits, so the running maximum starts over with each one.
         highest_so_far = concat(-1, np.maximum.accumulate(self._partner_ranks))
         passed = np.searchsorted(self._by_strand, self._strands << ROW_BITS | stop)
         is_below: Bool = highest_so_far[passed] > self._strands << ROW_BITS | self._ranks
