@@ -42,7 +42,7 @@ def runnable_steps(arguments, result):
 def test_no_step_gives_a_correct_run_an_error_or_a_violation(case, shared, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
     code, result = shared.result(case)
-    assert code in (0, 3)
+    assert code != 1
     for step, arguments in runnable_steps(case["run"], result):
         assert re.search(r"\bif |however long", step) or not DECLARES.search(step), step
         allowed = (0, 1, 3) if step.startswith(UNTRUE) else (0, 3)

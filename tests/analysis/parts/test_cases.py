@@ -37,3 +37,12 @@ def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, shared, monkey
         for name, verdict in verdicts(other).items():
             assert verdict in (verdicts(one).get(name), "unknown"), name
         assert verdicts(one).keys() <= verdicts(other).keys() or code == 3
+
+
+@pytest.mark.slow
+def test_the_sample_of_a_converted_log_is_not_split_into_tests(monkeypatch, capsys):
+    case = next(case for case in CASES if case["name"] == "e842680a-several-tests-separated")
+    monkeypatch.chdir(case["folder"])
+    force_parts(monkeypatch, 1)
+    code, runs, errors = analyze(capsys, *case["run"])
+    assert (code, len(runs)) == (3, 1), errors

@@ -24,7 +24,7 @@ from tracekit.trace.origins.runner_tests import (
 )
 from tracekit.trace.provenance.guesses import SHARED_SERVERS, guesses_among, in_every_reading
 from tracekit.trace.run import ONE_OF_SEVERAL, SEVERAL_TESTS, Run
-from tracekit.trace.trace import RUN_SEQ, Trace
+from tracekit.trace.trace import RUN_SEQ, WEIGHT, Trace
 
 LINE_BITS = 40
 
@@ -81,7 +81,8 @@ def can_separate(trace: Trace) -> bool:
     # Linking pairs messages and joins a snapshot's lines across tests, which cannot be undone.
     is_linked = trace.run.is_described and ("message" in trace or "snapshot.id" in trace)
     can_unlink = trace.link_anew is not None or not is_linked
-    return trace.outline is None and "line" in trace and has_one_log and can_unlink
+    is_whole = trace.outline is None and WEIGHT not in trace
+    return is_whole and "line" in trace and has_one_log and can_unlink
 
 
 def take_stretches(trace: Trace, several: SeveralTests, is_kept: Bool) -> Trace:
