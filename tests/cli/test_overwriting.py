@@ -56,7 +56,7 @@ def test_a_pattern_after_report_destroys_no_trace(tracekit, tmp_path):
     assert (tmp_path / "a.parquet").read_bytes() == (tmp_path / "b.parquet").read_bytes()
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WRITERS)
 def test_an_output_is_replaced_by_its_own_kind_and_by_no_other(name, tracekit, tmp_path):
     path = tmp_path / "out"
@@ -98,7 +98,7 @@ def test_spans_replace_earlier_spans(tmp_path):
     assert is_replaceable(tmp_path / "spans.pb", kinds.OTLP_PROTOBUF)
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("file", "command"), [
     ("run.parquet", "simulate raft -o run.parquet"),
     ("run.jsonl", f"shrink {SAMPLE} -o run.jsonl"),
@@ -128,6 +128,7 @@ def test_a_command_refuses_before_any_work(file, command, tracekit, tmp_path):
     assert sorted(tmp_path.rglob("*")) == before
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "write",
     [

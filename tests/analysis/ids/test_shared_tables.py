@@ -66,7 +66,7 @@ def find_broken(rows, precedes, deadline):
     ]
 
 
-@pytest.mark.sweep(quick=1, slow=5)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("seed", range(100))
 def test_declared_rows_decide_and_otherwise_rows_and_times_together_prevent_a_pass(seed):
     rng = random.Random(seed)
