@@ -204,6 +204,12 @@ class Run:
             for s in self.states.values()
         )
 
+    def commits_without_applying(self) -> bool:
+        """Whether some process commits entries, and never records that it applies one."""
+        committers = {s["process"] for s in self.states.values() if s["commit"]}
+        appliers = {s["process"] for s in self.states.values() if "raft.apply_index" in s["fields"]}
+        return bool(committers - appliers)
+
     def commits_silently(self) -> bool:
         """Whether some process records its commit index at some events only, and no rise of it in
         one of its roles.
@@ -330,7 +336,7 @@ def log_matching(run: Run) -> bool:
     """Whether two logs that were ever held agree in index and term of an entry but differ up to
     it.
     """
-    logs = [s["log"] for s in run.states.values()]
+    logs = {tuple(s["log"]) for s in run.states.values()}
     return any(
         a[i][0] == b[i][0] and a[: i + 1] != b[: i + 1]
         for a, b in product(logs, logs)
@@ -361,6 +367,16 @@ def leader_completeness(run: Run) -> set[Hashable]:
                 if leader["log"][: len(committed)] != committed:
                     broken.add((p, term))
     return broken
+
+
+def short_leaders(run: Run) -> set[Hashable]:
+    """Leaders whose log is shorter than what was committed in an earlier term."""
+    return {
+        (p, term)
+        for (p, term), leader in run.first_leading().items()
+        for state in run.states.values()
+        if state["term"] < term and len(leader["log"]) < (state["commit"] or 0)
+    }
 
 
 def state_machine_safety(run: Run) -> set[Hashable]:

@@ -66,6 +66,11 @@ def assert_agreement(trace: Trace, *may_be_unknown: str) -> dict[str, CheckResul
     has_too_few_applied = "committed entries" in found["raft.state-machine-safety"].examined
     if "raft.apply_index" not in trace or has_too_few_applied:
         definitions["raft.state-machine-safety"] = oracle.committed_differ
+    elif run.commits_without_applying():
+        definitions["raft.state-machine-safety"] = lambda run: [
+            *oracle.committed_differ(run),
+            *oracle.state_machine_safety(run),
+        ]
     undecided = open_questions(run).union(may_be_unknown)
     for name, definition in definitions.items():
         broken = definition(run)

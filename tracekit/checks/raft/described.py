@@ -30,7 +30,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.logs import MAX_INDEX, Committed, Logs
 from tracekit.checks.raft.state import FOLLOWER
 from tracekit.checks.raft.votes import Candidacy, requested_votes
-from tracekit.checks.rules.rule import Finding
+from tracekit.checks.rules.rule import Finding, suspect
 from tracekit.trace.trace import has_several_logs
 
 ANY_TERM = MAX_INDEX
@@ -71,18 +71,12 @@ class DescribedLogs:
         if proven:
             return replace(finding, broken=proven)
 
-        assert finding.describe is not None, "a finding with broken cases describes them"
-        suspected = finding.describe(finding.broken[0])
+        if omission:
+            return replace(finding, broken=(), reasons=(*finding.reasons, omission))
         caveat = UNLESS_COMPLETE
         if self.clock is None:
             caveat = caveat.reworded(f"{caveat} Times in the logs may also settle it.")
-        why = omission or caveat.after_finding(suspected.summary)
-        return replace(
-            finding,
-            broken=(),
-            reasons=(*finding.reasons, why),
-            suspected=() if omission else (suspected,),
-        )
+        return suspect(finding, caveat)
 
     # What the description leaves out
 
@@ -101,8 +95,8 @@ class DescribedLogs:
     @cached_property
     def _omitted_changes(self) -> Statement | None:
         """Like `omission`, but only for the lines that change a log."""
-        if self.omitted_writes:
-            return self.omitted_writes
+        if self.omitted_entries:
+            return self.omitted_entries
         if (self.logs.changes.agrees < 0).any() or self._requests_contradict_logs:
             return _ask_for("the logs change in other ways", "`entry`, `truncate` or `install`")
         return None
@@ -117,6 +111,16 @@ class DescribedLogs:
         if not self.shows_copies:
             return _ask_for("a follower stores an entry", "`entry`")
         return None
+
+    @property
+    def omitted_entries(self) -> Statement | None:
+        """Like `omitted_writes`, for the rules that do not ask who created an entry.
+
+        If no line says who leads, the entries of leaders look like any others. They are then missing
+        only if a server commits more than it stores.
+        """
+        shows_leaders = len(self._leaders) > 0 or self._is_by_creator.any()
+        return self.omitted_writes if shows_leaders or self.logs.lag else None
 
     @property
     def shows_copies(self) -> bool:

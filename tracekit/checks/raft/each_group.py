@@ -27,7 +27,7 @@ from tracekit.checks.raft.groups import (
 )
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.facts import Groups
-from tracekit.checks.rules.rule import Finding
+from tracekit.checks.rules.rule import Finding, suspect
 from tracekit.checks.rules.sections import SectionsDiffer
 from tracekit.execution import Execution
 from tracekit.results import Violation
@@ -91,8 +91,7 @@ def _withdraw(finding: Finding, clusters: Sequence[Group]) -> Finding:
         f"But these may be different clusters: {sign.evidence}, though {sign.doubt}. "
         f"{NAME_CLUSTERS}"
     )
-    why = Statement(Why.AMBIGUOUS, caveat).after_finding(suspected.summary)
-    return replace(finding, broken=(), reasons=(*finding.reasons, why), suspected=(suspected,))
+    return suspect(finding, Statement(Why.AMBIGUOUS, caveat))
 
 
 def _judge_batches(batches: Batches, judge: Callable[[Raft], Finding]) -> Findings:

@@ -136,7 +136,9 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
 
     own_commit = np.where(snapshots.taken, highest_commit[at], raft.before(highest_commit)[at])
     knew_itself = answer(own_commit >= snapshots.index, known=own_commit >= 0)
-    answers = unless(~raft.records_commits[at], knew_itself)
+    may_lack_receipt = at >= logs.recording.receipts_unrecorded_from[raft.process[at]]
+    may_lack_receipt &= ~raft.present("raft.commit")[at]
+    answers = unless(~raft.records_commits[at] | may_lack_receipt, knew_itself)
 
     relies_on_others = ~snapshots.taken & (answers != YES)
     answers[relies_on_others] = _committed_in_past(

@@ -127,6 +127,8 @@ class ServerStates(Timeline):
     """
 
     names_from = ("raft.vote", "raft.leader", "peer", "raft.voters", "raft.voters_outgoing")
+    keeps_stale_logs = False
+    """Whether a log counts as recorded even where unrecorded entries may have replaced it."""
 
     @cached_property
     def names(self) -> tuple[str, ...]:
@@ -466,6 +468,13 @@ class ServerStates(Timeline):
         """How many processes of the run record what they apply."""
         applies = self.shows_in_run(lambda raft: raft.numbers("raft.apply_index") >= 0)
         return int(self.sections.agree(self.count_by_section(np.flatnonzero(applies))))
+
+    @cached_property
+    def shows_more_by_commits(self) -> bool:
+        """Whether servers record their whole state, or some record commits but nothing they apply."""
+        commits = self.shows_in_run(lambda raft: raft.numbers("raft.commit") >= 1)
+        applies = self.shows_in_run(lambda raft: raft.present("raft.apply_index"))
+        return "raft.observed" in self.trace or bool((commits & ~applies).any())
 
     def place(self, at: int) -> str:
         """An event's file and line, or else its name."""

@@ -42,6 +42,15 @@ class Raft(ServerStates):
         return Logs(self)
 
     @cached_property
+    def as_recorded(self) -> Raft | None:
+        """The view in which no log changed unseen; None if this one assumes that anyway."""
+        if not self.logs.recording.stale.any() or "raft.log_from" not in self.trace:
+            return None
+        view = Raft(self.execution)
+        view.keeps_stale_logs = True
+        return view
+
+    @cached_property
     def voters(self) -> Members:
         """Who votes."""
         return Members(self.logs)
@@ -88,9 +97,11 @@ class Raft(ServerStates):
             return finding
         if len(finding.broken):
             return self.described.keep_proven(finding, prove, needs_roles)
-        if "raft.log_from" in self.trace and self.described.omitted_writes:
-            return replace(finding, reasons=(*finding.reasons, self.described.omitted_writes))
-        return finding
+        if "raft.log_from" not in self.trace:
+            return finding
+        described = self.described
+        omission = described.omitted_writes if needs_roles else described.omitted_entries
+        return replace(finding, reasons=(*finding.reasons, omission)) if omission else finding
 
     def by_quorum(
         self,

@@ -210,6 +210,14 @@ def compared(finding: Finding, groups: Groups[Any], process: Int64, subject: str
     return replace(finding, examined=0, uncompared=apart if len(process) else None)
 
 
+def suspect(finding: Finding, caveat: Statement) -> Finding:
+    """Withdraws a finding's violations, and shows the first with the reason to doubt it."""
+    assert finding.describe is not None, "a finding with broken cases describes them"
+    suspected = finding.describe(finding.broken[0])
+    reasons = (*finding.reasons, caveat.after_finding(suspected.summary))
+    return replace(finding, broken=(), certain=tuple, reasons=reasons, suspected=(suspected,))
+
+
 def together(view: View, unit: str, *findings: Finding, **more: Any) -> Finding:
     """Combines several findings into one, in order.
 
@@ -381,9 +389,7 @@ def _allow_for_gaps(
     certain = finding.certain()
     if len(certain):
         return replace(finding, broken=certain)
-    suspected = finding.describe(finding.broken[0])
-    why = missing.reworded(f"But {missing}, which may explain it.").after_finding(suspected.summary)
-    return replace(finding, broken=(), reasons=(*finding.reasons, why), suspected=(suspected,))
+    return suspect(finding, missing.reworded(f"But {missing}, which may explain it."))
 
 
 def _result(

@@ -45,9 +45,11 @@ def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64, Writ
     is_empty = is_first_start & (start < 0) & (known < 0) & (last < 0)
     start[is_empty & recording.records] = 1
 
-    # If the log was stale before a write, it is known only from the first entry written.
+    # If the log was stale before a write, it is known only from the first entry written. The rules
+    # still compare what is forgotten here, in `Raft.as_recorded`.
     at = np.flatnonzero((start >= 0) | (known >= 0) | (last >= 0) | (snapshot >= 0))
-    after_stale = at[(start[at] > 1) & ~raft.first[at] & recording.stale[at - 1]]
+    stale = recording.after_unrecorded_install if raft.keeps_stale_logs else recording.stale
+    after_stale = at[(start[at] > 1) & ~raft.first[at] & stale[at - 1]]
     known[after_stale] = np.maximum(known[after_stale], start[after_stale])
 
     # The entries of all changes go into one table, with a row for each of the three lists.

@@ -141,10 +141,13 @@ class Logs(TrustedLogs):
         # After a snapshot whose installation is not recorded, the commit index may refer to the
         # snapshot and not to the entries that it replaced. The log is unknown until it is restated.
         if self.recording.unrecorded_installs.any():
-            restated = ~self.recording.stale | (raft.numbers("raft.log_from") >= 1)
-            switches = self.recording.unrecorded_installs | restated
-            after_install = raft.carry_forward((~restated).astype(np.int64), switches) > 0
-            log = np.where(after_install, -1, log)
+            log = np.where(self.recording.after_unrecorded_install, -1, log)
+
+        # So may a follower's refer to entries that arrived without a record.
+        if self.recording.stale.any() and not raft.keeps_stale_logs:
+            shows_entries = self.changed & ~raft.named("raft.take_snapshot")
+            may_be_replaced = self.recording.stale & ~self.sure & ~shows_entries & ~raft.leads
+            log = np.where(may_be_replaced, -1, log)
 
         # If changes are recorded late, the commit index refers to the log after the next one.
         if self.lag:

@@ -8,7 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.packed import Packed, expanded, in_runs
-from tracekit.checks.raft.state import CARRY_ENTRIES, ServerStates
+from tracekit.checks.raft.state import CARRY_ENTRIES, FOLLOWER, ServerStates
 from tracekit.trace.schema import Kind
 
 MAX_INDEX = 1 << 60
@@ -57,22 +57,34 @@ class Recording:
     @cached_property
     def receipts_unrecorded_from(self) -> Int64:
         """Shape (names,): the position from which a process may have unrecorded entry receipts."""
-        if self.raft.logging.omits_arrivals:  # Entries have lines of their own.
-            return np.full(len(self.raft.names), len(self.raft.rows) + 1)
-        return np.minimum(
-            *(
-                self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response")
-                for name in CARRY_ENTRIES
-            )
+        raft = self.raft
+        never = len(raft.rows) + 1
+        if raft.logging.omits_arrivals:  # Entries have lines of their own.
+            return np.full(len(raft.names), never)
+        entries, snapshots = (
+            raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response")
+            for name in CARRY_ENTRIES
         )
+
+        if raft.sample and raft.assumed_whole.may_end_early.any():  # Other parts may send one.
+            is_sent = raft.sample.named("raft.install_snapshot").any()
+            snapshots[is_sent & ~raft.shows_in_run(_receives_snapshot)] = 0
+
+        # A receipt need not be recorded if what it does to the log is.
+        entries[raft.records_in_run(_stores_without_receipt)] = never
+        snapshots[raft.records_in_run(_installs_without_receipt)] = never
+        # In a run that is declared complete, a snapshot that nobody answers was lost.
+        is_answered = "raft.install_snapshot_response" in raft.trace.whole.names
+        if raft.gaps.declared_complete and not is_answered:
+            return entries
+        return np.minimum(entries, snapshots)
 
     @cached_property
     def unrecorded_installs(self) -> Bool:
         """Receipts of snapshots at processes that never record a snapshot's effect on their log."""
         raft = self.raft
-        installs = raft.named("raft.install_snapshot") & raft.kind(Kind.RECEIVE)
         records = raft.records_in_run(lambda view: view.numbers("raft.snapshot_index") >= 1)
-        unrecorded: Bool = installs & ~records[raft.process]
+        unrecorded: Bool = _receives_snapshot(raft) & ~records[raft.process]
         return unrecorded
 
     @cached_property
@@ -97,6 +109,14 @@ class Recording:
         stale: Bool = (last > known) & (last >= raft.begin)
         return stale
 
+    @property
+    def after_unrecorded_install(self) -> Bool:
+        """By position, whether an `unrecorded_installs` is the latest that is known of the log."""
+        raft = self.raft
+        restated = ~self.stale | (raft.numbers("raft.log_from") >= 1)
+        switches = self.unrecorded_installs | restated
+        return raft.carry_forward((~restated).astype(np.int64), switches) > 0
+
     @cached_property
     def records(self) -> Bool:
         """By position, whether the process records log changes.
@@ -108,6 +128,23 @@ class Recording:
         if raft.logging.logs_alike and records.any():
             records = raft.assumed_whole.intact
         return records[raft.process]
+
+
+def _receives_snapshot(raft: ServerStates) -> Bool:
+    return raft.named("raft.install_snapshot") & raft.kind(Kind.RECEIVE)
+
+
+def _stores_without_receipt(raft: ServerStates) -> Bool:
+    """The events at which a follower adds to its log, and which are not receipts."""
+    stores: Bool = (raft.numbers("raft.log_from") > 1) & raft.kind(Kind.INTERNAL)
+    stores &= (raft.role == FOLLOWER) & ~raft.restart & raft.present("raft.entry_terms")
+    return stores & ~raft.named("raft.init", "raft.propose", "raft.change_configuration")
+
+
+def _installs_without_receipt(raft: ServerStates) -> Bool:
+    """The events at which a server installs a snapshot, and which are not receipts."""
+    installs: Bool = (raft.numbers("raft.snapshot_index") >= 1) & raft.kind(Kind.INTERNAL)
+    return installs & ~raft.restart & ~raft.named("raft.init", "raft.take_snapshot")
 
 
 def cap(numbers: Int64) -> Int64:

@@ -170,9 +170,17 @@ class TrustedLogs(EntryTree):
     def still_leads(self) -> Bool:
         """Like `ServerStates.still_leads`, but also uses the logs.
 
-        It is false where an entry of a later term shows that the leader had stepped down.
+        It is false where an entry or a message of a later term shows that the leader had stepped
+        down.
         """
-        return self.raft.still_leads & (self.last_term <= self.raft.term)
+        raft = self.raft
+        accepts_term = self.changed | (
+            raft.named("raft.request_vote_response") & raft.kind(Kind.SEND)
+        )
+        is_later = accepts_term & (raft.numbers("raft.message_term") > raft.term)
+        states_term = raft.present("raft.term")
+        has_left = raft.carry_forward((~states_term).astype(np.int8), is_later | states_term) > 0
+        return raft.still_leads & (self.last_term <= raft.term) & ~has_left
 
     # Commit indexes beyond the end of a log
 

@@ -7,6 +7,8 @@ from dataclasses import replace
 from functools import wraps
 from typing import Any
 
+import numpy as np
+
 from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
@@ -18,7 +20,7 @@ from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import CheckFunction
 from tracekit.checks.rules.gaps import logging_of
 from tracekit.checks.rules.incomplete import describe_missing
-from tracekit.checks.rules.rule import Finding, rule
+from tracekit.checks.rules.rule import Finding, rule, suspect
 from tracekit.execution import Execution
 
 MEMBERS_CHANGE = occurs(("raft.entry_configurations",), "raft.change_configuration")
@@ -36,6 +38,10 @@ ACROSS_WIPES = ("raft.election-safety", "raft.one-vote-per-term", "raft.state-ma
 OTHER_CHANGES = Statement(
     Why.EVENTS_MISSING,
     "some changes of that log are not recorded (raft.log_from at every event that changes it)",
+)
+MAY_BE_REPLACED = Statement(
+    Why.EVENTS_MISSING,
+    "But an unrecorded message may have replaced those entries first.",
 )
 
 
@@ -72,6 +78,8 @@ def raft_rule(
     def decorate(judge: Callable[[Raft], Finding]) -> CheckFunction:
         if ROLE in more.get("reads", ()):
             judge = _require_terms(judge)
+        if LOG in needs or LOG in more.get("reads", ()):
+            judge = _compare_forgotten_entries(judge)
         judge_groups = in_each_group(judge, needs_logs, spans_wipes=name in ACROSS_WIPES)
 
         @wraps(judge)
@@ -99,6 +107,27 @@ def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding
         return replace(finding, reasons=(*finding.reasons, *reasons))
 
     return judge_leaders
+
+
+def _compare_forgotten_entries(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding]:
+    """Keeps a rule from passing entries only because they may have been replaced unseen.
+
+    Such entries prove no violation, so the usual view forgets them. But they must not count as
+    agreeing either. So the rule also judges the logs as recorded, and what it finds is suspected.
+    """
+
+    @wraps(judge)
+    def judge_both(raft: Raft) -> Finding:
+        finding = judge(raft)
+        if len(finding.broken) or finding.suspected or raft.as_recorded is None:
+            return finding
+        recorded = judge(raft.as_recorded)
+        if not len(recorded.broken):
+            return recorded
+        raft.sections.agree(np.arange(len(raft.sections)))  # Only a single group can be described.
+        return suspect(recorded, MAY_BE_REPLACED)
+
+    return judge_both
 
 
 def without_commands(commands: Int64, *names: str) -> tuple[Statement, ...]:

@@ -363,6 +363,13 @@ def commit_stability(raft: Raft) -> Finding:
         process = raft.process[changes.at]
         commit_before = np.where(process == np.roll(process, 1), np.roll(commit_before, 1), -1)
         commit_before[:1] = -1
+        # An entry was committed in any case if the server last applied one of the same term there.
+        applied_at = raft.carry_forward(np.arange(len(raft.rows)), raft.present("raft.apply_term"))
+        applied_at = raft.before(applied_at)[changes.at]
+        index = np.where(applied_at >= 0, raft.numbers("raft.apply_index")[applied_at], -1)
+        term = logs.term_of(logs.entries(changes.at - 1, index))
+        is_applied = (term >= 0) & (term == raft.numbers("raft.apply_term")[applied_at])
+        commit_before = np.maximum(commit_before, np.where(is_applied, index, -1))
 
     loses_committed = (changes.replaced > 0) & (changes.replaced <= commit_before)
     losses = changes[loses_committed]

@@ -293,9 +293,10 @@ def leader_completeness(raft: Raft) -> Finding:
     higher terms.
     """
     finding = _compare_logs_of_leaders(raft)
-    is_decided = finding.examined and not len(finding.undecided) and not finding.reasons
-    if len(finding.broken) or (is_decided and not raft.logging.omits_events):
+    if len(finding.broken):
         return finding
+
+    # This also covers the commits of entries that are in no recorded log.
     lost = find_lost_entries(raft)
     if len(lost.broken):
         return replace(lost, examined=max(finding.examined, lost.examined), method=BY_NEW_ENTRIES)
@@ -416,10 +417,10 @@ def state_machine_safety(raft: Raft) -> Finding:
     if not by_applied:
         return finding
     prints_logs = raft.logging.is_free_form and raft.logs.recording.prints_log.any()
-    if OBSERVED not in raft.trace and not prints_logs:
+    if not prints_logs and not raft.shows_more_by_commits:
         return finding
 
-    # Servers that record their whole state reveal a wrong commit even if it is never applied.
+    # These servers reveal a wrong commit even if it is never seen to be applied.
     commits = _compare_entries(raft, by_applied=False)
     if not len(commits.broken):
         return finding

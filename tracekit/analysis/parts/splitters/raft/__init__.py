@@ -29,7 +29,6 @@ from tracekit.checks.raft.commands import APPLY_VERB
 from tracekit.checks.raft.groups import GROUP, groups_of
 from tracekit.checks.raft.hints import may_have_clusters
 from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS
-from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES, STATE
 from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
@@ -112,9 +111,10 @@ def _carry(window: Window) -> Carry:
 def _compares_applied(sample: Execution) -> bool:
     """Otherwise the rule compares committed entries, which takes the logs."""
     trace = sample.trace
-    if OBSERVED in trace or (trace.run.is_printed and "raft.log_from" in trace):
+    if (trace.run.is_printed and "raft.log_from" in trace) or not _is_one_group(sample):
         return False
-    return _is_one_group(sample) and sample.derive(Raft).appliers > 1
+    raft = sample.derive(Raft)
+    return raft.appliers > 1 and not raft.shows_more_by_commits
 
 
 def _index_columns(sample: Trace) -> set[str]:

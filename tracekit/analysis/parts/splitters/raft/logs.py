@@ -23,7 +23,6 @@ from tracekit.analysis.parts.splitters.raft.forgotten import (
 )
 from tracekit.analysis.parts.splitters.raft.handover import Handover
 from tracekit.base.arrays import Bool, Int64, concat, isin, unique
-from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.kernels.replication.raft import LOG_FROM, ROOT, SNAPSHOT
 from tracekit.trace.schema import Kind
@@ -281,7 +280,7 @@ class LogEnds:
 
         It then compares only that, unless states are observed.
         """
-        return (MACHINES,) if self.raft.appliers > 1 and OBSERVED not in self.raft.trace else ()
+        return (MACHINES,) if self.raft.appliers > 1 and not self.raft.shows_more_by_commits else ()
 
     def doubt_old_commits(self) -> None:
         """Finds the commits and the leaders that must be compared with forgotten ones."""
