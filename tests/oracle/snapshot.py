@@ -275,19 +275,26 @@ def complete(rows: list[Row], id: int, processes: tuple[str, ...]) -> bool:
     )
 
 
+def sums_differ(rows: list[Row], processes: tuple[str, ...]) -> bool:
+    """Whether two complete snapshots add up to different amounts."""
+    ids = {r["snapshot.id"] for r in rows if "snapshot.id" in r}
+    worlds = [World(rows, id, processes, False) for id in ids if complete(rows, id, processes)]
+    return len(set(map(_sum, worlds))) > 1
+
+
 def _total(world: World) -> Broken:
     declared = [r["snapshot.total"] for r in world.rows if "snapshot.total" in r]
     if not declared or not complete(world.rows, world.id, world.processes):
         return {}
+    return {} if _sum(world) == declared[0] else {("total-not-conserved", world.id, (), ""): True}
+
+
+def _sum(world: World) -> int:
     held = [world.of("record", "internal", p)[0]["snapshot.value"] for p in world.processes]
     moving = [
         world.of("channel_state", "internal", q, p)[0]["snapshot.value"] for p, q in world.channels
     ]
-    return (
-        {}
-        if sum(held) + sum(moving) == declared[0]
-        else {("total-not-conserved", world.id, (), ""): True}
-    )
+    return sum(held) + sum(moving)
 
 
 def lai_yang(rows: list[Row], id: int, processes: tuple[str, ...], ended: bool) -> Broken:

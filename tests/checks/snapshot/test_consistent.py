@@ -316,11 +316,16 @@ def test_markers_without_channel_states_are_still_judged(quiescent: bool) -> Non
         return codes(result) or result.verdict
 
     rows = without(right(), name="snapshot.channel_state")
+    assert verdict(rows) is UNKNOWN
+    assert "was in flight in snapshot 1, but no channel is" in judge(rows, MARKERS).reasons[0]
+
+    rows = without(rows, name="app.data")
     assert verdict(rows) is HOLDS
     assert (
         "channel states are not logged, so they were not checked" in judge(rows, MARKERS).rests_on
     )
-    assert verdict([event("a", "internal", "init", total=10), *rows]) is HOLDS
+    assert verdict([event("a", "internal", "init", total=10), *rows]) is UNKNOWN
+    assert verdict([event("a", "internal", "init", total=9), *rows]) is HOLDS
     assert verdict([event("a", "internal", "init", total=8), *rows]) == ["total-not-conserved"]
     assert verdict(rows[:-1]) is UNKNOWN
     go = marker("a", "b", 1)

@@ -320,6 +320,6 @@ def test_markers_without_channel_states_get_one_verdict_whole_split_or_followed(
         verdicts |= {pair.whole.verdict for pair in pairs}
     write_parquet(run, tmp_path / "run.parquet")
     assert not following.compare(tmp_path / "run.parquet", 0, 100, True, rounds=8)[1]
-    # That mutant errs only in the states of channels.
+    # That mutant errs only in the states of channels, so nothing tells it from a correct run.
     is_visible = mutant not in (None, "lost-channel-state")
-    assert verdicts == {Verdict.VIOLATED if is_visible else Verdict.HOLDS}
+    assert verdicts == {Verdict.VIOLATED if is_visible else Verdict.UNKNOWN}

@@ -35,7 +35,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import difference, order_by
+from tracekit.base.arrays import difference, isin, order_by
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.checks.snapshot.channel_states import (
     compare_channel_states,
@@ -188,6 +188,7 @@ def reliable_channels(s: Snapshots, c: Channels, progress: LaterActivity) -> Ite
         s.unreceived_before(c, c.marker_sent),
         by_loss=True,
     )
+    yield _forbid_fewer_receipts(s, c)
     yield forbid(
         s,
         c,
@@ -205,6 +206,27 @@ def reliable_channels(s: Snapshots, c: Channels, progress: LaterActivity) -> Ite
         "The algorithm needs FIFO channels.",
         "marker_sent sent marker_received received",
         s.traffic.early(c, c.marker_sent, c.marker_received),
+    )
+
+
+def _forbid_fewer_receipts(s: Snapshots, c: Channels) -> Finding:
+    """Finds losses among messages that cannot be paired, by counting those before the marker."""
+    messages = s.computation
+    strays = messages[messages.stray]
+    c = c[c.among(strays, "sender", "receiver")]
+    c = c[~isin(c.receiver, strays.receiver[strays.sender < 0])]
+    sends = messages[~messages.stray & s.shows_receipt]
+    sent = s.traffic.count_before(sends, sends.at, c, c.marker_sent)
+    received = s.traffic.count_before(messages, messages.received, c, c.marker_received)
+    return forbid(
+        s,
+        c,
+        "message-lost",
+        "{q} received the marker of snapshot {s} from {p}, but not all the messages that {p} had "
+        "sent before it. The algorithm needs reliable FIFO channels.",
+        "marker_sent marker_received",
+        received < sent,
+        certain=False,
     )
 
 

@@ -14,11 +14,12 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
-from tracekit.checks.rules.answers import MAYBE, YES, unless
 from tracekit.checks.rules.facts import expand_ranges
-from tracekit.checks.rules.rule import Finding, every, find_earliest, together
-from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
-from tracekit.checks.snapshot.reading import RECORD, Snapshots
+from tracekit.checks.rules.rule import Finding, find_earliest, suspect, together
+from tracekit.checks.snapshot.amounts import Amounts
+from tracekit.checks.snapshot.reading import Snapshots
+from tracekit.checks.snapshot.recorded import FirstRecorded
+from tracekit.checks.snapshot.totals import CHANNELS_UNCHECKED, judge_totals
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes, Pairs
 from tracekit.checks.snapshot.violations import (
     Describer,
@@ -27,21 +28,16 @@ from tracekit.checks.snapshot.violations import (
     forbid,
     snapshot_name,
 )
-from tracekit.checks.snapshot.wrong_sums import describe_sum
 from tracekit.order.cuts import Cut
 from tracekit.results import CUT_UNCHECKED, Violation
 from tracekit.trace.schema import Kind
 
 MAX_CERTIFICATE_EVENTS = 3_000
 """The most events in a certificate."""
-CHANNELS_UNCHECKED = Statement(
-    Assumed.COVERAGE, "channel states are not logged, so they were not checked"
-)
-STILL_RECORDING = (
-    "the log may end before its channels are recorded; describe `receive-marker`, or add --complete"
-)
-SHARES_MISSING = Statement(
-    Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
+TOTAL_MAY_CHANGE = Statement(
+    Why.AMBIGUOUS,
+    "But no total is declared, and deposits may have changed it. If the total is constant, add "
+    "--check snapshot.consistent; if not, leave the amounts out of the recorded states.",
 )
 ONCE = {
     "sender_recorded": (
@@ -116,52 +112,29 @@ def forbid_crossings(
 
 
 def total_conserved(s: Snapshots, whole: Channels) -> Finding:
-    """The processes and channels of a complete snapshot hold the total between them.
+    """The finished snapshots add up to the total. Without one, they are expected to agree."""
+    r = s.execution.derive(FirstRecorded)
+    finding = judge_totals(r, has_cuts=True, finished=unique(whole.snapshot)) or Finding(0)
+    if len(finding.broken) and not len(s.execution.derive(Amounts).totals):
+        return suspect(finding, TOTAL_MAY_CHANGE)
+    return finding
 
-    If no channel states are logged, the processes hold at most the total.
-    """
-    amounts = s.execution.derive(Amounts)
-    id = s.coded("snapshot.id")
-    totals = amounts.totals
-    value, stated = amounts.recorded
 
-    # A snapshot is judged if the total is known and all its parts state an amount.
-    at = _parts(whole)
-    without_amount = id[at[~stated[at]]]
-    is_judged = ~isin(whole.snapshot, without_amount) & (len(totals) == 1)
-    cases = whole[is_judged].first("snapshot")
-
-    at = at[isin(id[at], cases.snapshot) & stated[at]]
-    at = at[order_by(~s.named(RECORD)[at])]
-    case_of = np.searchsorted(cases.snapshot, id[at])
-    surplus = np.full(len(cases), -totals[:1].sum())
-    np.add.at(surplus, case_of, value[at])
-    terms = np.bincount(case_of, amounts.terms(at), len(cases))
-    adds_up = amounts.is_zero(surplus, terms)
-    right_parts = at[isin(case_of, np.flatnonzero(adds_up == YES)[:1])]
-
-    def describe(i: int) -> Violation:
-        return describe_sum(amounts, at[case_of == i], totals[0], right_parts)
-
-    if not s.logs_each_channel:
-        adds_up[(surplus < 0) | (not amounts.never_negative)] = YES
-    strangers = bool(((s.computation.sender < 0) | (s.computation.receiver < 0)).any())
-    why = Statement(Why.EVENTS_MISSING, "another process may have taken part")
-    if not strangers and (adds_up == MAYBE).any():
-        difference = amounts.show(abs(surplus[adds_up == MAYBE][0]))
-        why = Statement(Why.AMBIGUOUS, f"the sum is off by {difference}, but {MAY_BE_ROUNDED}")
-    may_grow = isin(cases.snapshot, s.still_recording) & (surplus < 0) & (adds_up != YES)
-    if may_grow.any():
-        why = Statement(Why.EVENTS_MISSING, f"the sum is too low, but {STILL_RECORDING}")
-    return every(
-        cases, unless(may_grow | strangers, adds_up), Describer(describe, cases.snapshot.take), why
+def _why_channels_matter(s: Snapshots, whole: Channels) -> Iterator[Statement]:
+    """A reason if no channel is recorded although messages were in flight."""
+    if s.logs_channels:
+        return
+    channel, _ = s.in_flight(whole, *s.cut(whole))
+    if not len(channel):
+        return
+    first = whole[channel[:1]]
+    sentence = (
+        f"a message from {s.names[first.sender[0]]} to {s.names[first.receiver[0]]} was in flight "
+        f"in snapshot {snapshot_name(s, first.snapshot[0])}, but no channel is recorded. "
+        "Either the snapshot loses such messages, or the log leaves out what it records. "
+        "Log the state of each channel, or check only the cut with --check snapshot.consistent."
     )
-
-
-def _parts(c: Channels) -> Int64:
-    """The positions of the recorded states of these channels and of the processes at their ends."""
-    at = unique(np.concatenate([c.sender_recorded, c.receiver_recorded, c.channel_recorded]))
-    return at[at < UNRECORDED]
+    yield Statement(Why.EVENTS_MISSING, sentence, excusable=False)
 
 
 def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:
@@ -209,6 +182,7 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
             "totals": sums.examined if s.logs_each_channel else 0,
         },
         reasons=(*reasons, *_why_undecided(s, c, whole)),
+        suspected=sums.suspected,
         facts=facts,
         remark=", ".join(remarks),
         rests_on=tuple(_assumptions(s)),
@@ -264,7 +238,6 @@ def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[State
 
     amounts = s.execution.derive(Amounts)
     states = c.channel_recorded[c.channel_recorded < UNRECORDED]
-    totals = amounts.totals
     stated = amounts.recorded[1]
     summed = (
         stated[states] & amounts.is_carried.all() & isin(s.coded("snapshot.id")[states], s.marked)
@@ -276,8 +249,7 @@ def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[State
             Why.FIELD_MISSING,
             f"{count(silent, 'recorded channel')} without a list of messages (snapshot.messages)",
         )
-    if len(totals) and s.logs_each_channel and not stated[_parts(whole)].all():
-        yield SHARES_MISSING
+    yield from _why_channels_matter(s, whole)
 
 
 def _crashes(s: Snapshots) -> tuple[Statement, ...]:

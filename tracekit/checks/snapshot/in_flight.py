@@ -118,11 +118,8 @@ class ChannelStates:
             channels.channel_recorded, return_index=True, return_inverse=True
         )
         self.c = channels[first]
-        sender_cut, receiver_cut = s.cut(channels)
-        late = s.traffic.late(channels, sender_cut, receiver_cut)
-        unreceived = s.unreceived_before(channels, sender_cut)
-        self.state = state_of[concat(late[0], unreceived[0])]
-        self.message = concat(late[1], unreceived[1])
+        channel, self.message = s.in_flight(channels, *s.cut(channels))
+        self.state = state_of[channel]
         self.is_compared = np.full(len(first), False)
         if r.is_pooled:
             self.c = replace(self.c, sender_recorded=np.full(len(first), UNRECORDED))

@@ -199,13 +199,10 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         absent="channel_recorded",
     )
     c = with_listed_messages(s, c)
-    sender, receiver = s.cut(c)
-    late = s.traffic.late(c, sender, receiver)
-    lost = s.unreceived_before(c, sender)
     yield from compare_channel_states(
         s,
         c,
-        (concat(late[0], lost[0]), concat(late[1], lost[1])),
+        s.in_flight(c, *s.cut(c)),
         "The channel's state consists of the messages that {p} sent before recording its state "
         "and {q} had not received before recording its own.",
     )

@@ -15,7 +15,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, concat, isin
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.checks.snapshot.catalog import RESULTS, Catalog
 from tracekit.checks.snapshot.cuts import are_logged_last, possible_triggers
@@ -175,12 +175,10 @@ class Ledgers:
         c = Notes(sender, sender, sender, receiver)[
             np.maximum(cut[sender], cut[receiver]) < UNRECORDED
         ]
-        late = s.traffic.late(c, cut[c.sender], cut[c.receiver])[1]
-        unreceived = s.unreceived_before(c, cut[c.sender])[1]
         early = s.traffic.early(c, cut[c.sender], cut[c.receiver])[1]
         if not self.has_algorithm:
             early = early[~self._may_trigger[s.computation.received[early]]]
-        return concat(late, unreceived), early
+        return s.in_flight(c, cut[c.sender], cut[c.receiver])[1], early
 
     def _keep_channel(self, numbers: Int64, sender: int, receiver: int) -> Int64:
         messages = self.s.computation

@@ -15,6 +15,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.facts import expand_ranges
 from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.gaps import pair_codes
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Messages, Notes, Pairs, Traffic
 from tracekit.order.messages.matching import Origin
@@ -555,19 +556,30 @@ class Snapshots(Timeline):
     def lost(self) -> Int64:
         """The messages that were evidently never received.
 
-        The evidence is that their receivers record others of that name.
+        A receipt that cannot be paired with a send may be that of any message on its channel.
         """
         sent = self.computation
-        names = self.texts("name")
-        number = np.flatnonzero(sent.received == UNRECORDED)
+        strays = sent[sent.stray]
+        may_be_stray = sent.among(strays, "sender", "receiver")
+        may_be_stray |= isin(sent.receiver, strays.receiver[strays.sender < 0])
+        return np.flatnonzero((sent.received == UNRECORDED) & self.shows_receipt & ~may_be_stray)
+
+    @cached_property
+    def shows_receipt(self) -> Bool:
+        """By message of the computation, whether its receipt would be recorded.
+
+        Its receiver must record others of that name, or be declared to leave out nothing.
+        """
+        sent = self.computation
+        name = self.texts("name")[sent.at]
         received = sent.received < UNRECORDED
-        sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
-        receiver_has_strays = isin(sent.receiver[number], sent.receiver[sent.stray])
-        evident = isin(sort[number], sort[received]) & ~receiver_has_strays
-        evident |= concat(self.among(self.gaps.declared_all), False)[sent.receiver[number]]
+        sort = pair_codes(sent.receiver, name)
+        receiver_has_strays = isin(sent.receiver, sent.receiver[sent.stray])
+        evident = isin(sort, sort[received]) & ~receiver_has_strays
+        evident |= concat(self.among(self.gaps.declared_all), False)[sent.receiver]
         whole = concat(self.assumed_whole.processes & self.started, False)
-        lost: Int64 = number[evident & whole[sent.receiver[number]]]
-        return lost
+        shows: Bool = evident & whole[sent.receiver]
+        return shows
 
     def unreceived_before(self, c: Notes, sent: Int64) -> Pairs:
         """Each channel's messages that were sent before `sent` and have no recorded receipt."""
@@ -576,6 +588,12 @@ class Snapshots(Timeline):
         channel, message = c.join(unreceived, "sender", "receiver")
         before = unreceived.at[message] < sent[channel]
         return channel[before], numbers[message[before]]
+
+    def in_flight(self, c: Notes, sent: Int64, received: Int64) -> Pairs:
+        """Each channel's messages that were sent before `sent`, and not received before `received`."""
+        late = self.traffic.late(c, sent, received)
+        unreceived = self.unreceived_before(c, sent)
+        return concat(late[0], unreceived[0]), concat(late[1], unreceived[1])
 
     def whole(self, c: Channels) -> Bool:
         """The channels whose senders record their sends and whose receivers record receipts."""
@@ -634,14 +652,13 @@ class Snapshots(Timeline):
             )
         strays = self.computation.at[self.computation.stray]
         if len(strays):
-            first = self.event(strays.min())
-            reasons.append(
-                Statement(
-                    Why.EVENTS_MISSING,
-                    f"{count(len(strays), 'message')} received without a recorded send (first: "
-                    f"{first})",
-                )
+            messages = count(len(strays), "message")
+            sentence = (
+                f"{messages} received without a recorded send (first: {self.event(strays.min())})"
             )
+            if "message" not in self.trace:
+                sentence += "; log an id at both ends of each message"
+            reasons.append(Statement(Why.EVENTS_MISSING, sentence))
         return tuple(reasons)
 
     def why_presumed(self) -> tuple[Statement, ...]:

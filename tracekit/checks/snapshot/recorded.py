@@ -49,8 +49,12 @@ class Recorded:
         self.execution = execution
         self.s = s = execution.derive(Snapshots)
         own = s.notes["sender_recorded"]
-        self.states = _count_repeats(own + s.reports[~s.reports.among(own, "snapshot", "sender")])
-        self.channel_states = _count_repeats(self._pooled_channels() + s.notes["channel_recorded"])
+        self.states = self._count_repeats(
+            own + s.reports[~s.reports.among(own, "snapshot", "sender")]
+        )
+        self.channel_states = self._count_repeats(
+            self._pooled_channels() + s.notes["channel_recorded"]
+        )
 
         parts = self.states + self.channel_states
         by_id = parts.per("snapshot")
@@ -70,6 +74,11 @@ class Recorded:
         state, number = self.channel_states.join(snapshots, "snapshot", "nth")
         logged = self.channel_states[state]
         self.channel_at[number, logged.join(channels, "sender", "receiver")[1]] = logged.at
+
+    def _count_repeats(self, notes: Notes) -> Parts:
+        alike = notes.per("snapshot", "sender", "receiver")
+        nth = np.arange(len(notes)) - alike.bounds[alike.of]
+        return Parts(**alike.facts.columns, nth=nth, times=np.diff(alike.bounds)[alike.of])
 
     @cached_property
     def is_pooled(self) -> bool:
@@ -160,7 +169,8 @@ class Recorded:
         return ()
 
 
-def _count_repeats(notes: Notes) -> Parts:
-    alike = notes.per("snapshot", "sender", "receiver")
-    nth = np.arange(len(notes)) - alike.bounds[alike.of]
-    return Parts(**alike.facts.columns, nth=nth, times=np.diff(alike.bounds)[alike.of])
+class FirstRecorded(Recorded):
+    """The first state of each process and channel, for algorithms whose rules report repeats."""
+
+    def _count_repeats(self, notes: Notes) -> Parts:
+        return super()._count_repeats(notes.first("snapshot", "sender", "receiver"))

@@ -1,4 +1,4 @@
-"""Whether snapshots add up, if only their results are logged and some parts may be missing."""
+"""Whether snapshots add up, whatever the algorithm, and although some parts may be missing."""
 
 from __future__ import annotations
 
@@ -12,16 +12,22 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
-from tracekit.checks.snapshot.global_state import (
-    CHANNELS_UNCHECKED,
-    SHARES_MISSING,
-    STILL_RECORDING,
-)
 from tracekit.checks.snapshot.recorded import EVERY_SENDER, Recorded
 from tracekit.checks.snapshot.traffic import UNRECORDED
+from tracekit.checks.snapshot.violations import Describer
 from tracekit.checks.snapshot.wrong_sums import describe_sum
+from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
+CHANNELS_UNCHECKED = Statement(
+    Assumed.COVERAGE, "channel states are not logged, so they were not checked"
+)
+STILL_RECORDING = (
+    "the log may end before its channels are recorded; describe `receive-marker`, or add --complete"
+)
+SHARES_MISSING = Statement(
+    Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
+)
 UNLOGGED_ARE_EMPTY = Statement(
     Assumed.COVERAGE, "channels without a logged state are empty (assumed)"
 )
@@ -31,8 +37,14 @@ NO_OTHER_PROCESS = Statement(Assumed.MEMBERS, "processes: those that the snapsho
 class Sums:
     """What each snapshot adds up to. Every array has one entry for each snapshot.
 
+    Parameters
+    ----------
+    finished: the ids of the snapshots that an algorithm's rules have seen to the end. Only those are
+        summed, and all their channels are known.
+
     Attributes
     ----------
+    has_channels: whether the sums include the states of channels.
     held: the sum of the amounts that are logged.
     terms: how many printed amounts that may stand for.
     lacks_amount: whether a part is logged without its amount.
@@ -40,12 +52,14 @@ class Sums:
     lists_channels: whether the states of all known channels are logged.
     """
 
-    def __init__(self, r: Recorded) -> None:
+    def __init__(self, r: Recorded, finished: Int64 | None = None) -> None:
         self.r = r
         self.s = r.s
+        self.has_algorithm = finished is not None
+        self.has_channels = r.s.logs_each_channel if self.has_algorithm else r.s.logs_channels
         self.amounts = r.execution.derive(Amounts)
         self.value, self.stated = self.amounts.recorded
-        at = np.hstack([r.state_at, r.channel_at])
+        at = np.hstack([r.state_at, r.channel_at]) if self.has_channels else r.state_at
         is_logged = at < UNRECORDED
         at = np.where(is_logged, at, 0)
         self.held = np.where(is_logged & self.stated[at], self.value[at], 0).sum(axis=1)
@@ -53,8 +67,12 @@ class Sums:
         self.lacks_amount = (is_logged & ~self.stated[at]).any(axis=1)
         self.is_summed = r.has_all_states & ~self.lacks_amount
         self.lists_channels = (
-            np.asarray((r.channel_at < UNRECORDED).all(axis=1)) & r.s.logs_channels
+            np.asarray((r.channel_at < UNRECORDED).all(axis=1)) & self.has_channels
         )
+        if finished is not None:
+            is_finished = isin(r.id, finished)
+            self.lacks_amount &= is_finished & self.has_channels
+            self.is_summed &= is_finished
 
     @cached_property
     def omits_empty_channels(self) -> bool:
@@ -79,7 +97,7 @@ class Sums:
         """The members that may have an outgoing channel of which the log shows nothing."""
         r = self.r
         s = self.s
-        if r.is_pooled:
+        if r.is_pooled or self.has_algorithm:
             return np.empty(0, np.int64)
         outgoing = np.bincount(r.sender[r.sender != r.receiver], minlength=len(s.names))
         reaches_all = outgoing == r.members.sum() - 1
@@ -94,6 +112,9 @@ class Sums:
         s = self.s
         if too_few := s.gaps.too_few_nodes:
             return str(too_few)
+        other_end = np.minimum(s.computation.sender, s.computation.receiver)
+        if self.has_algorithm and (other_end < 0).any():
+            return "another process may have taken part"
         transfers = s.kind(Kind.SEND, Kind.RECEIVE) & ~s.own
         with_amounts = transfers & s.present("snapshot.value")
         at = np.flatnonzero(with_amounts if with_amounts.any() else transfers)
@@ -107,20 +128,22 @@ class Sums:
         return f"{outsider} exchanges messages with the others and logs no state"
 
 
-def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
+def judge_totals(r: Recorded, has_cuts: bool, finished: Int64 | None = None) -> Finding | None:
     """The snapshots add up to the total, or else to the same sum. None if the log supports neither.
 
     has_cuts: whether the cuts are judged, so that a log without channel states need not account for
         the total.
+    finished: see `Sums`.
     """
-    sums = Sums(r)
+    sums = Sums(r, finished)
     s = r.s
     totals = sums.amounts.totals
-    if not sums.stated[r.states.at].any():
+    must_add_up = sums.has_algorithm and len(totals) > 0
+    if not sums.stated[r.states.at].any() and not must_add_up:
         return None
     if reasons := tuple(sums.amounts.why_no_total()):
-        return Finding(0, reasons=reasons)
-    if not len(totals) and not (s.logs_channels and len(r.id) > 1):
+        return None if sums.has_algorithm else Finding(0, reasons=reasons)
+    if not len(totals) and not (sums.has_channels and len(r.id) > 1):
         return None
     model = None if len(totals) else _most_typical(sums)
     total = int(totals[0] if model is None else sums.held[model])
@@ -134,8 +157,9 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     is_wrong = is_comparable & (adds_up == NO) & (sums.is_complete | exceeds)
     is_right = sums.seems_complete & (adds_up == YES)
     is_open = sums.is_summed & ~is_right & ~is_wrong
-    if has_cuts and not s.logs_channels:
-        is_open &= exceeds
+    # An algorithm must account for what is in flight, unless another check adds up its channels.
+    if has_cuts and not sums.has_channels and (s.logs_channels or not sums.has_algorithm):
+        is_open &= exceeds | ~_may_be_in_flight(sums, total - sums.held)
     examined = int((is_right | is_wrong).sum())
     if model is not None and examined < 2 and not is_wrong.any():
         examined = 0
@@ -145,6 +169,8 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
         for number in np.flatnonzero(is_open)[:1]
     )
     reasons += (SHARES_MISSING,) if sums.lacks_amount.any() else ()
+    if sums.has_algorithm and not must_add_up:  # Its rules are enough for a pass.
+        reasons = ()
     wrong = np.flatnonzero(is_wrong).tolist()
     # Lines that are skipped or still to come may name another process or channel, unless all are
     # declared.
@@ -153,18 +179,33 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     is_established = examined and (model is None or not wrong)
     right_parts = r.parts_of(int(is_right.argmax())) if is_right.any() else np.empty(0, np.int64)
     model_name = None if model is None else r.name(model)
+
+    def describe(number: int) -> Violation:
+        return describe_sum(sums.amounts, r.parts_of(number), total, right_parts, model_name)
+
     return Finding(
         examined,
         wrong,
-        lambda number: describe_sum(
-            sums.amounts, r.parts_of(number), total, right_parts, model_name
-        ),
+        Describer(describe, r.id.take),
         reasons=reasons,
         certain=np.flatnonzero(is_wrong & survives_gaps).tolist,
         locate=lambda numbers: r.state_at[list(numbers)].min(axis=1),
         rests_on=tuple(_assumptions(sums, is_right, is_wrong)),
         facts={"conserved total": sums.amounts.scale.as_json(total)} if is_established else {},
     )
+
+
+def _may_be_in_flight(sums: Sums, shortfall: Int64) -> Bool:
+    """Whether the messages that cross each cut may carry what its states lack of the total."""
+    s = sums.s
+    amounts = sums.amounts
+    if not amounts.is_carried.any() or s.computation.stray.any() or sums.r.is_reused.any():
+        return np.full(len(shortfall), True)
+    c = s.channels(sums.r.id)
+    channel, message = s.in_flight(c, *s.cut(c))
+    in_flight = np.zeros(len(shortfall), np.int64)
+    np.add.at(in_flight, channel // len(s.channel_ends[0]), np.abs(amounts.carried[message]))
+    return np.asarray(amounts.is_zero(shortfall - in_flight, sums.terms) != NO)
 
 
 def _most_typical(sums: Sums) -> int:

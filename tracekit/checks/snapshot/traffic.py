@@ -111,6 +111,11 @@ class Traffic:
         channel = of.sender * self._processes + of.receiver
         return channel * self._width + np.minimum(position, self._width - 1)
 
+    def count_before(self, messages: Messages, at: Int64, on: Notes, end: Int64) -> Int64:
+        """How many of these messages are on each channel, and have their event `at` before `end`."""
+        keys = np.sort(self._keys(messages, at)[(messages.sender >= 0) & (messages.receiver >= 0)])
+        return np.searchsorted(keys, self._keys(on, end)) - np.searchsorted(keys, self._keys(on, 0))
+
     def next_sent(self, on: Notes, since: Int64) -> Int64:
         """Each channel's first send at or after `since`; `UNRECORDED` if there is none."""
         return self._first(self._sent, on, since)

@@ -592,8 +592,12 @@ class _Snapshots:
                 if 0.8 < total / (sum(held.values()) or -1) < 2
             }
             if len(totals) == 1:
-                log.used |= {path for path in log.paths if has_word(path, spec)}
+                paths = [path for path in log.paths if has_word(path, spec)]
+                log.used.update(paths)
                 when = {MEANING: self.events["record"]}
+                # Other files that share this draft may have another total in that column.
+                if log.is_table and len(paths) == 1 and all(self.plain(paths[0], self.records)):
+                    return {"snapshot.total": [self.number(paths[0], when=when)]}
                 return {"snapshot.total": [{"constant": totals.pop(), "when": when}]}
         return {"snapshot.balance": balances}
 
