@@ -20,6 +20,20 @@ def lamport_condition_breaks(
     return out
 
 
+def direct_causes(rows: Sequence[Mapping[str, Any]]) -> list[tuple[Any, Any]]:
+    """Pairs of rows that follow each other at a process, or are the two ends of a message."""
+    sends = {row["message"]: row for row in rows if row["kind"] == "send" and "message" in row}
+    last = {}
+    pairs = []
+    for row in rows:
+        if row["process"] in last:
+            pairs.append((last[row["process"]], row))
+        if row["kind"] == "receive" and row.get("message") in sends:
+            pairs.append((sends[row["message"]], row))
+        last[row["process"]] = row
+    return pairs
+
+
 def vectors(
     rows: Sequence[Mapping[str, Any]], before: set[tuple[int, int]], processes: tuple[str, ...]
 ) -> list[list[int]]:

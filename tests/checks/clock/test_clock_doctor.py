@@ -178,7 +178,9 @@ def test_a_restart_that_resets_the_clock(
     rows: list[Row], recorder: Recorder, data: st.DataObject
 ) -> None:
     stamped = recorded(rows, recorder, PROCESSES)
-    places = [i for i in range(len(rows)) if own(stamped[i]) >= 1 and stamped[i]["lamport"] >= 1]
+    # A clock that starts again at its last value looks like one that was saved.
+    first = max(recorder.start + recorder.internal, 1)
+    places = [i for i in range(len(rows)) if min(own(stamped[i]), stamped[i]["lamport"]) > first]
     row = data.draw(st.sampled_from(places)) + 1
     process = rows[row - 1]["process"]
     plain = [{k: v for k, v in r.items() if k != "seq"} for r in rows]

@@ -8,6 +8,7 @@ import pytest
 import tracekit
 from tests.analysis.parts.compare import compare, outcomes
 from tests.inputs.read.descriptions.support import command
+from tests.support.case_manifests import FOLDERS
 
 HOLDS, VIOLATED, UNKNOWN = 0, 1, 3
 CLOCKS = ["lamport", "vclock"]
@@ -268,3 +269,38 @@ def test_components_are_ordered_even_if_receives_do_not_tick(analyze):
         rows.append({"process": "client", "action": "takes", "step": step, "vclock": [step, 0]})
     verbs = {"posts": "send message={step}", "takes": "receive message={step}"}
     assert analyze(rows, "vclock", verbs).exit_code == HOLDS
+
+
+NOTE_LINES = [
+    "{process} steps L={lamport} => event",
+    "{process} drops a message L={lamport} => event",
+]
+
+
+def log_with_notes(folder, notes):
+    """A clock ticks thirty times, and is printed again after the ticks in `notes`."""
+    lines = []
+    for tick in range(1, 31):
+        lines.append(f"a steps L={tick}")
+        if tick in notes:
+            lines.append(f"a drops a message L={tick}")
+    path = folder / "run.log"
+    path.write_text("\n".join(lines) + "\n")
+    return path
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("notes", "exit_code"), [({10, 20}, 0), ({10}, 1)])
+def test_a_template_whose_lines_recur_and_never_tick_is_no_step(notes, exit_code, tmp_path):
+    result = tracekit.analyze(log_with_notes(tmp_path, notes), lines=NOTE_LINES)
+    assert result.exit_code == exit_code
+
+
+@pytest.mark.slow
+def test_a_guessed_restart_may_keep_the_clock_but_not_reset_it():
+    keeps, resets = (
+        FOLDERS[0] / name / "run.csv"
+        for name in ("restart-keeps-the-clock", "control-restart-resets-the-clock")
+    )
+    assert tracekit.analyze(keeps).exit_code == 0
+    assert tracekit.analyze(resets).exit_code == 1

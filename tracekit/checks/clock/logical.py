@@ -273,9 +273,21 @@ class LogicalClocks(RowView):
         return find_copies(self.trace, rows, before)[0], unclear
 
     @cached_property
+    def notes(self) -> Int64:
+        """The rows that show the clock between two steps, such as restarts."""
+        rows = self.still[self.has_same_stamp(self.still, self.timed.before[self.still])]
+        rows = rows[~isin(self.trace.kind[rows], (Kind.SEND, Kind.RECEIVE))]
+        rows = difference(rows, self._shared_lines.rows)
+        if not len(rows):
+            return rows
+        from tracekit.checks.clock.printed import find_notes
+
+        return find_notes(self.trace, self.timed, self.clock, rows)
+
+    @cached_property
     def copies(self) -> Int64:
-        """The rows that continue a line or a multicast, or may do so. They need not tick."""
-        return unique(np.concatenate([*self._repeats, self._shared_lines.rows]))
+        """The rows that need not tick: `notes`, and those that may continue a line or a multicast."""
+        return unique(np.concatenate([*self._repeats, self._shared_lines.rows, self.notes]))
 
     def has_same_stamp(self, rows: Int64, others: Int64) -> Bool:
         """Whether each of some rows has the timestamp of its counterpart."""
@@ -439,7 +451,7 @@ class LogicalClocks(RowView):
             "gaps in seq": len(self._gaps(False)),
             "zeros taken as no timestamp": self.timed.absent,
             "further sends of a multicast": len(self._repeats[0]),
-            "lines that only print the clock": len(self.printed),
+            "lines that only print the clock": len(self.printed) + len(self.notes),
             **more_counts,
         }
         return {**self.errors.facts, **{name: n for name, n in counts.items() if n}}
@@ -451,6 +463,10 @@ class LogicalClocks(RowView):
         if not convention.textbook:
             ticks = Statement(Assumed.CONVENTION, convention.words, choice=convention.choice)
             inferences = (ticks, *inferences)
+        notes = self.notes[self.trace.kind[self.notes] == Kind.INTERNAL]
+        if len(notes):
+            first = self.trace.place(int(notes[0]))
+            inferences += (f"kinds of events that never tick are not steps (first: {first})",)
         return tuple(
             Statement(Assumed.CONVENTION, f"clocks: {inference}", **facts_of(inference))
             for inference in inferences
@@ -593,9 +609,10 @@ class CountingClocks(LogicalClocks):
         loops = kernels("order.clocks", work=len(self.trace))
         kind = self.ticks_as
         before = timed.before
-        if len(self._shared_lines.rows):  # Only a line's first event shows the convention.
+        # Only steps show the convention, and of a line only its first event.
+        if len(no_steps := concat(self._shared_lines.rows, self.notes)):
             before = before.copy()
-            before[self._shared_lines.rows] = -1
+            before[no_steps] = -1
 
         def count_ticks(rows: slice) -> tuple[int, Int64]:
             counts = np.zeros((len(CLASSES), 2), np.int64)

@@ -1,16 +1,22 @@
-"""Finds the lines that only print a clock, at start-up or shutdown. They are not events.
+"""Finds the lines that only print a clock, and so need not advance it.
 
-A sort of line is one of them if it never advances the clock, and most of its lines come before
-their process's first tick or after its last. The sorts are the names of internal events, and
-unnamed internal events that still have the timestamp zero. A line that shows the clock falling is
-always judged.
+At start-up or shutdown, such lines are not events at all (`find_printed`). A sort of line is one of
+them if it never advances the clock, and most of its lines come before their process's first tick or
+after its last. The sorts are the names of internal events, and unnamed internal events that still
+have the timestamp zero.
+
+In between, they are crashes, restarts and notes such as "message dropped" (`find_notes`). These may
+repeat the previous timestamp, and are otherwise judged like any event.
+
+A line that shows the clock falling is always judged.
 """
 
 from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.checks.clock.convention import MIN_EVIDENCE
 from tracekit.checks.clock.timed import Timed
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -40,6 +46,24 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
     before_tick = timed.before[ticks & (timed.before >= 0)]
     printed[before_tick[at_start[before_tick]]] = False
     return printed
+
+
+def find_notes(trace: Trace, timed: Timed, clock: Int64, repeats: Int64) -> Int64:
+    """Chooses the rows that are no steps, among those that repeat their previous timestamp. O(n).
+
+    They are crashes, restarts, and internal events of a sort that recurs and never ticks.
+    """
+    is_note = isin(trace.kind[repeats], (Kind.CRASH, Kind.RESTART))
+    ticks = timed.present & (timed.before >= 0) & (clock >= clock[timed.before])
+    ticks[repeats] = False
+    idle, sort = _never_ticking(trace, timed, ticks)
+    recurs = np.bincount(sort[repeats])[sort[repeats]] > 1
+    is_idle = idle[repeats] & recurs
+
+    # If no internal event ticks, that is the recorder's convention, and is reported as one.
+    if (ticks & trace.is_kind(Kind.INTERNAL)).any() or is_idle.sum() < MIN_EVIDENCE:
+        is_note |= is_idle
+    return repeats[is_note]
 
 
 def may_be_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:

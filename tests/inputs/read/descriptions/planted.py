@@ -183,7 +183,8 @@ CASES = {
     ),
     "no markers": (BANK, [MARKERS[0], "notes {value} from {peer} => in-flight"], ("95", "90")),
     "cut": (
-        BANK,
+        # Nothing is in flight, so the snapshot needs no channel's state.
+        BANK | {"p1.log": "gets 5 from 2 / saves 105 / marks / marked by 2"},
         ["saves => record", *MARKERS[1:], *PAYMENTS],
         ("saves 95 / marks", "saves 95 / pays 1 7 / marks"),
     ),

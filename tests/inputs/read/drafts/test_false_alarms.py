@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.inputs.read.descriptions.support import command
 from tests.laws.drafted import analyze
 from tracekit.errors import TracekitError
 
@@ -144,3 +145,26 @@ def test_a_number_that_only_jumps_is_not_a_clock(tmp_path):
 ])  # fmt: skip
 def test_a_queue_or_generator_is_accused_if_it_was_seen_to_work(tmp_path, calls, other_lines, code):
     assert check(tmp_path, calls + "/w1 the weather is fine" * other_lines).exit_code == code
+
+
+SNAPSHOT_WITH_TOTAL = """node,event,peer,snapshot_id,balance,amount,total
+a,send,b,,,5,
+a,record_state,,1,{a},,{total}
+a,send_marker,b,1,,,
+b,receive,a,,,5,
+b,receive_marker,a,1,,,
+b,record_state,,1,105,,{total}
+b,channel_state,a,1,,0,
+b,send_marker,a,1,,,
+a,receive_marker,b,1,,,
+a,channel_state,b,1,,0,
+"""
+
+
+@pytest.mark.slow
+def test_tables_that_share_a_draft_keep_their_own_totals(tmp_path):
+    paths = [tmp_path / f"{total}.csv" for total in (200, 300)]
+    for path, total in zip(paths, (200, 300), strict=True):
+        path.write_text(SNAPSHOT_WITH_TOTAL.format(a=total - 105, total=total))
+    code, output = command("analyze", "--separate", *map(str, paths))
+    assert code == 0 and "expected total 200" in output and "expected total 300" in output

@@ -38,6 +38,7 @@ from tracekit.checks.clock.runs import fresh_starts, may_begin_runs
 from tracekit.checks.clock.timed import zeros_between
 from tracekit.checks.clock.vector import VectorClocks
 from tracekit.order.vector_clocks.swapped import may_be_swapped
+from tracekit.trace.schema import Kind
 
 CHECKS = {
     "clock.lamport": LamportClocks,
@@ -122,7 +123,8 @@ def _depend_on_ends(window: Window, clocks: CountingClocks) -> Bool:
     That depends on how all logs begin and end.
     """
     at_shutdown = clocks.printed[~clocks.zero[clocks.printed]]
-    doubtful = mask(window, at_shutdown)
+    may_tick_elsewhere = clocks.notes[clocks.trace.kind[clocks.notes] == Kind.INTERNAL]
+    doubtful = mask(window, at_shutdown) | mask(window, may_tick_elsewhere)
     starts = fresh_starts(clocks)
     if len(starts) and may_begin_runs(clocks, starts, window.final):
         doubtful[starts] = True

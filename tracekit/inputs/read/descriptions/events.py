@@ -125,6 +125,8 @@ class Translator:
         constants = {"kind": "internal", ORIGIN: batch.line.at, **batch.clause.verb.constants}
         if "f" in constants:
             constants[WHOLE] = INSTANT if batch.clause.is_instant else "whole"
+        if name := _name_event(batch, batches):
+            constants["name"] = name
         columns = {name: Values.constant(value, size) for name, value in constants.items()}
         for field, values in batch.fields.items():
             columns |= self._read_field(batch, field, values)
@@ -292,6 +294,19 @@ class Translator:
                 raise self.log.lacking(
                     batch.rows[~is_given], summary, batch.line.at, how_to_give(fields[0])
                 )
+
+
+def _name_event(batch: Batch, batches: Sequence[Batch]) -> str:
+    """Names an `event` by its template's words, if the checks of clocks must tell it from others."""
+    stamped = {
+        other.line.template
+        for other in batches
+        if other.clause.name == "event" and not other.fields.keys().isdisjoint(CLOCKS)
+    }
+    if batch.clause.name != "event" or batch.line.template not in stamped or len(stamped) < 2:
+        return ""
+    fixed_text = re.sub(r"\{[^{}]*\}|[\w.]+=", " ", batch.line.template)
+    return " ".join(re.findall(r"\w+", fixed_text))
 
 
 def _has_one_timestamp(batch: Batch) -> bool:

@@ -7,15 +7,15 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.vector_clocks import parse_clock
 from tracekit.inputs.read.accounts.naming import SPELLED_OUT
-from tracekit.inputs.read.drafts.guesses import has_word, is_named, words
-from tracekit.inputs.read.drafts.log_columns import LogColumns, Strings, inline
+from tracekit.inputs.read.drafts.guesses import KINDS, has_word, is_named, meaning, words
+from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Strings, inline
 from tracekit.inputs.read.drafts.prose.messages import COMPONENT
 from tracekit.inputs.read.drafts.subjects.parties import (
     ACTS,
@@ -383,10 +383,30 @@ class Clocks:
         return lines
 
     def name_lines(self) -> list[str]:
-        """Writes a line that names a table's start-up and shutdown lines.
+        """Writes a line that names the rows which only show the clock, such as those of a start-up.
 
         The checks can then tell them apart.
         """
+        for path, idle in self._idle_words():
+            printing = {word for word in idle if has_word(word, "@reports")}
+            if self._has_kinds(path):
+                printing |= {word for word, steps in idle.items() if len(steps) > 1}
+            if printing:
+                return self.log.line("name", path, when={path: sorted(printing)})
+        return []
+
+    def pause_sources(self) -> list[Source]:
+        """Returns the sources of `kind` for crashes and restarts, if some of them keep the clock."""
+        for path, idle in self._idle_words():
+            kinds = {word: meaning(word, KINDS) for word in self.log.words(path)}
+            pauses = [word for word in kinds if kinds[word] in ("crash", "restart")]
+            keeps_clock = any(0 in idle[word].values() for word in pauses if word in idle)
+            if keeps_clock and self.parties.kind != path and self._has_kinds(path):
+                return [{"constant": kinds[word], "when": {path: [word]}} for word in pauses]
+        return []
+
+    def _idle_words(self) -> Iterator[tuple[str, dict[str, dict[int, int]]]]:
+        """Yields each column of words, with those that never tick and their steps' sizes by row."""
         log = self.log
         acts = self.parties.acts
         steps = [step for own in self.own.values() for step in self._steps(own)]
@@ -395,10 +415,17 @@ class Clocks:
             events = {
                 cells[step.row] for step in steps if step.size > 0 or acts[step.row] != INTERNAL
             }
-            idle = {cells[step.row] for step in steps} - events
-            if printing := sorted(word for word in idle if word and has_word(word, "@reports")):
-                return log.line("name", path, when={path: printing})
-        return []
+            idle: dict[str, dict[int, int]] = {}
+            for step in steps:
+                if (word := cells[step.row]) and word not in events:
+                    idle.setdefault(word, {})[step.row] = step.size
+            yield path, idle
+
+    def _has_kinds(self, path: str) -> bool:
+        """Whether a column has other words for sends, receives and internal events."""
+        cells = self.log.cells(path)
+        pairs = set(zip(cells, self.parties.acts, strict=True))
+        return len(pairs) == len(set(cells)) and len({act for _, act in pairs}) > 1
 
     def _unread_stamp(self, target: str, *, matched: bool) -> str | None:
         """With ids, each receive is compared with its send, so only a clear name raises a doubt."""

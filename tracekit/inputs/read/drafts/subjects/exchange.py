@@ -153,9 +153,10 @@ class Exchange(Parties):
 
     def kind_lines(self) -> list[str]:
         """Writes the lines for an event's kind, and for its position if the rows are unordered."""
-        kind = self.log.line(
-            "kind", self.kind or MEANING, values=self.kinds, absent=INTERNAL, default=INTERNAL
+        source = self.log.source(
+            self.kind or MEANING, values=self.kinds, absent=INTERNAL, default=INTERNAL
         )
+        kind = self.log.lines("kind", [*self.clocks.pause_sources(), source])
         kind_lines = kind if self.kinds else ['kind = { constant = "internal" }']
         return kind_lines + self.log.line("seq", self.seq)
 
