@@ -34,6 +34,7 @@ IMPORTED_ON_USE = {
     "tracekit.checks.isolation",
     "tracekit.checks.durability",
     "tracekit.checks.consistency.causal",
+    "tracekit.checks.consistency.missing_keys",
     "tracekit.checks.consistency.convergence.printed_values",
     "tracekit.checks.consistency.convergence.states",
     "tracekit.checks.consistency.reads_from",

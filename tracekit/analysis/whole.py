@@ -228,11 +228,35 @@ def _judge(
         by_name, skipped = run_checks(
             chosen, execution, required, request.asked, allowance, progress
         )
+        if ladder.LINEARIZABLE in applicable.keys() - chosen.keys():
+            by_name |= _try_stronger(applicable[ladder.LINEARIZABLE], execution, by_name)
 
-    phrases = describe_unchecked(applicable, execution, skipped, len(applicable) - len(chosen))
+    left_out = len(applicable.keys() - chosen.keys() - by_name.keys())
+    phrases = describe_unchecked(applicable, execution, skipped, left_out)
     for what in allowance.cut_short:
         phrases += (Statement(Why.BUDGET, f"{what} (expensive; --all allows more)", skipped=what),)
     return request.label(by_name, required, execution), phrases
+
+
+def _try_stronger(
+    model: Check, execution: Execution, results: Mapping[str, CheckResult]
+) -> dict[str, CheckResult]:
+    """Runs a model that nobody asked for. If it holds, so do the undecided ones that it implies."""
+    undecided = [
+        name
+        for name in sorted(results.keys() & ladder.implied(model.name))
+        if results[name].verdict is Verdict.UNKNOWN
+        and not has_code(results[name].reasons, Why.NOTHING_EXAMINED)
+    ]
+    is_interrupted = any(has_code(one.reasons, Why.INTERRUPTED) for one in results.values())
+    if not undecided or is_interrupted or model.name not in ladder.comparable(execution):
+        return {}
+    allowance = effort.allowance_in_force()
+    stronger, _ = run_checks({model.name: model}, execution, {model.name}, (), allowance, None)
+    implied = ladder.follows(undecided[0], stronger, ladder.RELATED)
+    if implied is None:
+        return {}
+    return stronger | {name: amend(implied, rests_on=results[name].rests_on) for name in undecided}
 
 
 def run_checks(
@@ -246,7 +270,7 @@ def run_checks(
     """Returns the results by name, and the optional checks that were skipped as too expensive.
 
     Required checks run first. A check whose result follows from the ladder is not run, unless it is
-    `asked` for.
+    `asked` for. Even then, one that must hold gets no long search.
     """
     results_by_name: dict[str, CheckResult] = {}
     skipped: list[str] = []
@@ -260,7 +284,8 @@ def run_checks(
     ):
         if progress:
             progress(name, done, len(applicable))
-        answer = None if name in asked else ladder.follows(name, results_by_name, models)
+        implied = ladder.follows(name, results_by_name, models)
+        answer = None if name in asked else implied
         if name in required:
             allowance.earn(effort.seconds(name, execution))
         is_limited = _is_limited(name, required, results_by_name, models)
@@ -279,7 +304,8 @@ def run_checks(
             family = applicable[name].family
             try:
                 if not is_limited:
-                    results_by_name[name] = _run(applicable[name], execution, name in required)
+                    is_needed = name in required and (implied is None or bool(implied.violations))
+                    results_by_name[name] = _run(applicable[name], execution, is_needed)
                 elif (result := _run_within(allowance, applicable[name], execution)) is not None:
                     results_by_name[name] = result
                 else:

@@ -41,7 +41,8 @@ from tracekit.trace.values.whole_numbers import restore_spelling
 from tracekit.vocabulary.history import meaning_of
 
 TYPES = (":ok", ":fail", ":info", ":invoke")
-WRITTEN = ("f", "key", "value", "txn", "time_ns", "index", "op", "source", "line", MAY_BE_TORN)
+CONTENTS = ("f", "key", "value", "txn", "error")
+WRITTEN = (*CONTENTS, "time_ns", "index", "op", "source", "line", MAY_BE_TORN)
 ELLE = {"read": ":r", "write": ":w", "append": ":append"}
 """The only micro-operations that Elle's checkers of registers and lists accept."""
 
@@ -146,6 +147,7 @@ def _members(
 
     # An unknown outcome is written at the end, where its time would be out of order.
     timed = np.where(completes, np.where(outcome == Outcome.INFO, -1, completion), invoke)
+    error = _errors(trace, np.where(completes, completion, -1))
     return concatenate(
         ", :type ",
         pa.array(TYPES).take(np.where(completes, outcome, len(Outcome))),
@@ -154,6 +156,7 @@ def _members(
         ", :value ",
         pc.coalesce(concatenate("[", as_json(key), " ", value, "]"), value),
         concatenate(", :time ", cells(trace, "time_ns", timed)).fill_null(""),
+        concatenate(", :error ", as_json(error)).fill_null(""),
         concatenate(
             ", :client ", as_json(pa.array(trace.processes).take(operations.process[which])), "}"
         ),
@@ -252,6 +255,15 @@ def _unknown_to_elle(steps: ListColumn | None, operations: Operations) -> Iterat
         yield f"the steps of {count(plain, 'operation')} outside transactions (Elle reads only transactions)"
     if "version" in steps.items and steps.items["version"].filled.any():
         yield "the versions of values (Elle infers their order, and may find fewer anomalies)"
+
+
+def _errors(trace: Trace, rows: Int64) -> pa.Array:
+    """The error of each row as a string. CSV and JSON may give it as a list of strings."""
+    lists = trace.lists("error")
+    if lists is None or not isinstance(lists.items, Column):
+        return cells(trace, "error", rows)
+    parts = lists.to_arrow().take(pa.array(rows, mask=rows < 0)).cast(pa.list_(pa.string()))
+    return pc.binary_join(parts, " ")
 
 
 EXPORT = Export(

@@ -9,6 +9,9 @@ A write without a response is *open*. It may take effect at any time after its i
 If no read saw its value, it is dropped. Otherwise it happened, and after everything that its
 session did before, so session order leads into it. But the client moved on without a response, so
 session order does not lead out of it.
+
+An open compare-and-set is such a write. Its read counts only if it happened, so that read is kept
+apart from the sessions, as a *guard*.
 """
 
 from __future__ import annotations
@@ -38,6 +41,18 @@ READS = frozenset({"read", "get"})
 
 MEMORIES = frozenset({"register", "cas-register", "kv"})
 """The models whose objects are such registers."""
+
+
+@immutable
+class Guards:
+    """What the open compare-and-sets found, if they happened.
+
+    Each has the entry of its `write`. Its `source` is `AMBIGUOUS` unless it certainly happened.
+    """
+
+    write: Int64
+    value: Int64
+    source: Int32
 
 
 @immutable
@@ -81,6 +96,7 @@ class Sessions:
     unclear: Int64
     unclear_keys: Bool
     overlapping: Int64
+    guards: Guards
     initial: tuple[int, ...] = (0,)
     unread: int = 0
 
@@ -92,6 +108,11 @@ class Sessions:
         """The number of sessions."""
         return len(self.process)
 
+    @property
+    def swaps(self) -> Int64:
+        """The reads of compare-and-sets. Each one's write is the next entry."""
+        return np.flatnonzero(np.diff(self.operation) == 0)
+
 
 def sessions_of(
     trace: Trace,
@@ -100,6 +121,7 @@ def sessions_of(
     initial: Int64 | None = None,
     began_late: bool = False,
     unread: Int64 | None = None,
+    happened: Int64 | None = None,
 ) -> Sessions:
     """Builds the sessions of a history of registers. O(m log m) at worst.
 
@@ -111,6 +133,7 @@ def sessions_of(
     began_late: whether the initial values are unknown, so that a read of an unwritten value
         constrains nothing.
     unread: operations whose reads are ignored.
+    happened: if given, these open compare-and-sets have ordinary reads, and the others are dropped.
     """
     key_of, names = operations.keys
     answered = operations.outcome[actions.operation] == Outcome.OK
@@ -118,7 +141,9 @@ def sessions_of(
     has_guard = actions.equals != ANY
     # A compare-and-set from 2 to 2 changes nothing.
     assigns = (actions.effect >= 0) & (actions.effect != actions.equals)
-    observes = is_known & answered & has_guard
+    if happened is not None:
+        assigns &= answered | ~has_guard | isin(actions.operation, happened)
+    observes = is_known & has_guard & (answered | assigns)
     if unread is not None:
         observes &= ~isin(actions.operation, unread)
 
@@ -156,18 +181,22 @@ def sessions_of(
 
     # An open write that nobody read need not have happened.
     is_open = is_write & ~answered[action]
-    is_unread = is_open & ~_looked_for(key, value, is_write) if is_open.any() else is_open
+    is_guard = ~is_write & ~answered[action] & (happened is None)
+    is_unread, guards = _find_unread(key, value, is_write, is_open, is_guard)
 
-    # An open compare-and-set whose value was read has happened, but what it found is unknown.
-    open_conditionals = operation[is_open & ~is_unread & has_guard[action]]
-    unclear = _list_unclear(operations, actions, concat(open_conditionals, undecidable))
+    unclear = _list_unclear(operations, actions, undecidable)
     unclear_keys = np.zeros(len(names), np.bool_)
     unclear_keys[key_of[unclear]] = True
     if None in names and unclear_keys[names.index(None)]:
         unclear_keys[:] = True  # An operation without a key may affect any key.
 
     source = _sources(key, value, is_write, unclear_keys, is_blank)
-    is_kept = ~is_unread
+    is_kept = ~is_unread & ~is_guard
+    if len(guards):
+        # Where a read has several possible sources, none of them needs to have happened.
+        needed = concat(np.flatnonzero(is_kept), guards)
+        ambiguous_keys = key[needed[source[needed] == AMBIGUOUS]]
+        source[guards[isin(key[guards], ambiguous_keys)]] = AMBIGUOUS
     if began_late:
         is_kept &= is_write | ((source != INITIAL) & (source != UNWRITTEN))
 
@@ -191,9 +220,42 @@ def sessions_of(
         unclear=unclear,
         unclear_keys=unclear_keys,
         overlapping=np.flatnonzero(overlapping(trace, operations)),
+        guards=Guards(
+            renumbered[guards + 1].astype(np.int64), value[guards], source[guards].astype(np.int32)
+        ),
         initial=(ABSENT, *unique(value[is_blank]).tolist()),
         unread=int(is_unread.sum()),
     )
+
+
+def _find_unread(
+    key: Int64, value: Int64, is_write: Bool, is_open: Bool, is_guard: Bool
+) -> tuple[Bool, Int64]:
+    """Returns which open writes no read needs, and the guards of the others.
+
+    If a compare-and-set is needed, so are the writes of the value that it expects.
+    """
+    guards = np.flatnonzero(is_guard)
+    if not is_open.any():
+        return is_open, guards
+    is_read = ~is_write & ~is_guard
+    is_unread = is_open & ~_looked_for(key, value, is_write, is_read)
+    is_needed = ~is_unread[guards + 1]
+    if not is_needed.any():
+        return is_unread, guards[is_needed]
+
+    # A pass over all entries for each link of a chain would take quadratic time.
+    pair = key * (int(value.max()) + 1) + value
+    guards_by_written: dict[int, list[int]] = {}
+    for guard in guards[~is_needed].tolist():
+        guards_by_written.setdefault(int(pair[guard + 1]), []).append(guard)
+    needed = guards[is_needed].tolist()
+    for guard in needed:  # The list grows while it is walked.
+        needed.extend(guards_by_written.pop(int(pair[guard]), ()))
+
+    is_read[needed] = True
+    is_unread = is_open & ~_looked_for(key, value, is_write, is_read)
+    return is_unread, guards[is_read[guards]]
 
 
 def _list_unclear(operations: Operations, actions: Actions, others: Int64) -> Int64:
@@ -276,9 +338,9 @@ def _writers(key: Int64, value: Int64, reads: Int64, writes: Int64) -> tuple[Int
     return writer_of, several
 
 
-def _looked_for(key: Int64, value: Int64, write: Bool) -> Bool:
-    """Which entries have the same key and value as some read."""
-    reads = np.flatnonzero(~write)
+def _looked_for(key: Int64, value: Int64, write: Bool, read: Bool) -> Bool:
+    """Which writes have the same key and value as some read."""
+    reads = np.flatnonzero(read)
     looked = np.zeros(len(key), np.bool_)
     if not len(reads):
         return looked

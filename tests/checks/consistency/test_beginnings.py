@@ -169,6 +169,43 @@ def test_differing_first_reads_give_unknown_and_suggest_options() -> None:
     assert judge(trace_of(counter, clock="index"), "counter:initial=7").verdict is Verdict.HOLDS
 
 
+def verdict_without_declared_start(ops: list[Op], keys: str, name: str) -> Verdict:
+    results = analyze(trace_of(ops, list(keys), clock="index"), check=name).checks
+    return next(one.verdict for one in results if one.check == name)
+
+
+MODELS = ["consistency.linearizable", "consistency.sequential", "consistency.causal"]
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("name", MODELS)
+def test_a_timed_out_cas_that_must_have_happened_shows_the_initial_value(name: str) -> None:
+    swaps = [Op("cas", [0, 1], None, "info", 0, 1), Op("cas", [1, 2], None, "info", 2, 3)]
+    read = Op("read", None, 2, "ok", 4, 5)
+    assert verdict_without_declared_start([*swaps, read], "xxx", name) is Verdict.HOLDS
+
+    # If the run writes 0 later, the store may also have applied a cas that it should have refused.
+    later = [Op("cas", [2, 0], None, "ok", 6, 7)]
+    assert verdict_without_declared_start([*swaps, read, *later], "xxxx", name) is Verdict.UNKNOWN
+
+    # Nothing shows that the first cas happened, so the register may have been empty.
+    others = [Op("read", None, None, "ok", 2, 3), Op("write", 1, None, "ok", 4, 5)]
+    others.append(Op("read", None, 1, "ok", 6, 7))
+    assert verdict_without_declared_start([swaps[0], *others], "xxxx", name) is Verdict.HOLDS
+
+
+@pytest.mark.slow
+def test_a_key_may_begin_like_the_others_though_a_write_overlaps_its_first_read() -> None:
+    overlapped = [
+        Op("cas", [0, 2], None, "ok", 0, 3),
+        Op("write", 0, None, "ok", 1, 4),
+        Op("read", None, 0, "ok", 5, 6),
+    ]
+    for first, verdict in ((0, Verdict.UNKNOWN), (None, Verdict.VIOLATED)):
+        ops = [*overlapped, Op("read", None, first, "ok", 0, 1)]
+        assert verdict_without_declared_start(ops, "xxxy", MODELS[0]) is verdict
+
+
 def test_the_value_of_a_failed_write_is_not_an_initial_value() -> None:
     found = judge(
         trace_of(

@@ -106,7 +106,10 @@ def test_a_read_of_the_empty_string_may_have_seen_a_delete() -> None:
     assert sessions.source[2] == AMBIGUOUS and sessions.value[2] == sessions.value[1]
     assert judge(made(*rows), CC).verdict is Verdict.HOLDS
     both = made(*rows, *call("a", "put", '""', "k"))
-    assert judge(both, CC).verdict is Verdict.UNKNOWN
+    assert read(both, "kv").unclear_keys.all()
+    assert judge(both, CC).implied_by == "consistency.linearizable"
+    stale = made(*rows, *call("a", "put", '""', "k"), *call("b", "get", '"v"', "k"))
+    assert judge(stale, CC).verdict is Verdict.UNKNOWN
 
 
 def test_other_operations_leave_their_key_unclear() -> None:

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from tracekit.base.statements import Assumed, Statement, Why
-from tracekit.checks.consistency.doubts import doubts_of
+from tracekit.checks.consistency.doubts import doubts_of, suspend
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import ABANDONED
@@ -54,13 +54,4 @@ def _excuse(execution: Execution, result: CheckResult) -> CheckResult:
         f"But a response may belong to an earlier call that is still open (first: {first}), "
         "which may explain it."
     )
-    finding = result.violations[0].summary if result.violations else "It is violated as recorded."
-    return replace(
-        result,
-        violations=(),
-        violations_total=0,
-        reasons=(*result.reasons, Statement(Why.AMBIGUOUS, sentence).after_finding(finding)),
-        facts={name: fact for name, fact in result.facts.items() if name != "violated_keys"},
-        tried=(*result.tried, NUMBER_CALLS),
-        suspected=result.violations[:1],
-    )
+    return suspend(result, Statement(Why.AMBIGUOUS, sentence), (NUMBER_CALLS,))

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
 
 CALLS = Scope("history", reads=("op", "key"))
+BY_ERROR = "This rests on the error key-does-not-exist, a read of nil that Knossos ignores."
 
 
 def client_check(
@@ -51,6 +52,25 @@ def judge_clients(
     name: str, function: CheckFunction, execution: Execution, options: Options
 ) -> CheckResult:
     """Runs a check of client operations, and weighs its violations against the gaps."""
+    judge = partial(_judge_and_explain, name, function)
+    if "error" not in execution.trace:
+        return judge(execution, options)
+    from tracekit.checks.consistency.missing_keys import restate_missing_keys
+
+    restated = execution.derive(restate_missing_keys)
+    result = judge(restated or execution, options)
+    if restated is None or result.verdict is Verdict.HOLDS:
+        return result
+    without_errors = judge(execution, options)
+    if without_errors.violations_total:
+        return without_errors
+    violations = (replace(one, summary=f"{one.summary} {BY_ERROR}") for one in result.violations)
+    return replace(result, violations=tuple(violations))
+
+
+def _judge_and_explain(
+    name: str, function: CheckFunction, execution: Execution, options: Options
+) -> CheckResult:
     result = _judge_with_any_clocks(function, execution, options)
     if ABANDONED in execution.operations.problems:
         from tracekit.checks.consistency.abandoned import allow_for_late_responses

@@ -421,7 +421,7 @@ class _WithUnknownWrites(History):
         return replace(a, differs=np.full(kept.sum(), ANY), lost=a.lost[:0], **guards, **others)
 
 
-def _with_open(execution: Execution, unclear: Bool) -> Execution:
+def with_open(execution: Execution, unclear: Bool) -> Execution:
     """The same run, in which some operations may have taken effect at any time or never."""
     operations = execution.operations
     relaxed = execution.assuming(doubts_of, execution.derive(doubts_of))
@@ -451,10 +451,10 @@ def _certain_anywhere(
     new_values = _writes_new_values(history)
     if not execution.derive(doubts_of).missing and not len(history.actions.lost):
         few = new_values or np.count_nonzero(unclear) <= MAX_RELAXED
-        return judge(_with_open(execution, unclear), options) if few else None
+        return judge(with_open(execution, unclear), options) if few else None
     if not new_values:
         return None
-    relaxed = _with_open(execution, unclear).assuming(
+    relaxed = with_open(execution, unclear).assuming(
         history_of, lambda copy: _WithUnknownWrites(copy, history.choice, history.undeclared)
     )
     result = judge(relaxed, options)
@@ -559,15 +559,21 @@ def _has_unclear_operations(execution: Execution) -> bool:
 def excuse_violations(result: CheckResult, doubts: Doubts) -> CheckResult:
     """Makes the result UNKNOWN, and its first violation a suspect."""
     why = listed([what for what, _ in doubts.missing])
+    excuse = doubts.missing[0][0].reworded(f"But {why}, which may explain it.")
+    excused = suspend(result, excuse, (COMPLETE,) if doubts.unclosed else ())
+    return replace(excused, reasons=(*excused.reasons, *doubts.reasons))
+
+
+def suspend(result: CheckResult, excuse: Statement, steps: tuple[str, ...]) -> CheckResult:
+    """Withdraws the violations, and gives the first one and its excuse as the reason."""
     shown = result.violations[0].summary if result.violations else "It is violated as recorded."
     facts = {name: fact for name, fact in result.facts.items() if name != "violated_keys"}
-    excuse = doubts.missing[0][0].reworded(f"But {why}, which may explain it.").after_finding(shown)
     return replace(
         result,
         violations=(),
         violations_total=0,
-        reasons=(*result.reasons, excuse, *doubts.reasons),
+        reasons=(*result.reasons, excuse.after_finding(shown)),
         facts=facts,
-        tried=(*result.tried, COMPLETE) if doubts.unclosed else result.tried,
+        tried=(*result.tried, *steps),
         suspected=result.violations[:1],
     )

@@ -94,6 +94,11 @@ def first_reads(subhistories: Subhistories, by_clock: bool = True) -> FirstReads
     """
     actions = subhistories.actions
     values = np.maximum(infer_initial_values(subhistories, by_clock), ABSENT)
+    distinct, counts = np.unique(values[values != ABSENT], return_counts=True)
+    usual = distinct[2 * counts > counts.sum()]
+    if len(usual) and not _began_empty(subhistories, values == ABSENT):
+        # Other keys may have begun the same way, though a write overlaps their first read.
+        values[(values == ABSENT) & subhistories.having(actions.equals == usual[0])] = usual[0]
     written = (values != ABSENT) & isin(values, actions.effect[actions.effect != actions.equals])
     if written.any() and _began_empty(subhistories, values == ABSENT):
         values = np.where(written, ABSENT, values)

@@ -5,6 +5,7 @@ when it first runs.
 
 A check ignores the reads that may have seen several writes, so a violation that it finds is real.
 To pass, it needs a write for each of them: from a guess, or else from the search in `reads_from`.
+Likewise, a cas without a response is first treated as a plain write, and to pass it needs its read.
 """
 
 from __future__ import annotations
@@ -14,12 +15,16 @@ from dataclasses import replace
 
 import numpy as np
 
+from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Why, has_code
+from tracekit.base.statements import Statement, Why, has_code
 from tracekit.base.words import count
 from tracekit.checks.consistency.client_check import client_check
+from tracekit.checks.consistency.doubts import with_open
+from tracekit.checks.consistency.history import history_of
 from tracekit.checks.consistency.session_history import (
     DISTINCT,
+    RETRY,
     SessionHistory,
     advise_budget,
     applies,
@@ -33,6 +38,8 @@ from tracekit.checks.consistency.session_history import (
 )
 from tracekit.checks.rules.check import CheckFunction
 from tracekit.execution import Execution, Options
+from tracekit.history.models import ANY
+from tracekit.history.models.assignments import READ, functions_of
 from tracekit.history.sessions import AMBIGUOUS, INITIAL
 from tracekit.results import CheckResult, Verdict
 
@@ -41,6 +48,11 @@ ONE_ORDER_OF_WRITES = "constraints on one order of all writes"
 ONLY_BY_LATER_WRITES = (
     "holds only if a read saw a write that started after it, so repeated values may hide a bug; "
     "write unique values to find out"
+)
+
+REFUSALS = (
+    "a response that only rules out a value, such as false from a cas, is accepted only if the "
+    "updates are linearizable, and that could not be shown"
 )
 
 GUESS_BUDGET_DIVISOR = 4
@@ -70,19 +82,54 @@ class _SessionCheck:
                 applicable=False, remark=remark, remarkable=False, facts={"overlapping": why}
             )
 
-        if history.ambiguity and not history.unjudged:
-            guessed = execution.derive(guess_reads_from)
-            hurried = replace(options, budget_s=options.budget_s / GUESS_BUDGET_DIVISOR)
-            result = self._judge(guessed, hurried)
-            if result.verdict is Verdict.HOLDS:
-                return _add_sources(result, history, guessed, "the latest earlier write")
-
-        result = self._decide(history, options)
+        result = self._guess(history, options) or self._decide(history, options)
         if result.violations_total and len(early := reads_of_initial_values(history)):
             # A violation that remains without these reads does not depend on the initial values.
             certain = self._decide(session_history(execution, early).detach(), options)
             return certain if certain.violations_total else doubt_empty_start(result, history)
-        return result
+        if result.verdict is not Verdict.HOLDS:
+            return result
+        has_refusals = (execution.derive(history_of).actions.differs != ANY).any()
+        if has_refusals and not (options.required and execution.derive(_has_linearizable_updates)):
+            reason = Statement(Why.UNSUPPORTED, REFUSALS)
+            tried = ("--check consistency.linearizable, which judges these responses",)
+            return replace(result, reasons=(reason,), tried=tried, certificate=None)
+        return result if self.searches else self._confirm_guards(history, options, result)
+
+    def _guess(self, history: SessionHistory, options: Options) -> CheckResult | None:
+        """Returns the result if the history passes with guessed sources for its ambiguous reads."""
+        if not history.ambiguity or history.unjudged:
+            return None
+        guessed = history.execution.derive(guess_reads_from)
+        hurried = replace(options, budget_s=options.budget_s / GUESS_BUDGET_DIVISOR)
+        result = self._judge(guessed, hurried)
+        if result.verdict is not Verdict.HOLDS:
+            return None
+        return _add_sources(result, history, guessed, "the latest earlier write")
+
+    def _confirm_guards(
+        self, history: SessionHistory, options: Options, passed: CheckResult
+    ) -> CheckResult:
+        """Supposes that all open compare-and-sets happened, or else only those that a read needs."""
+        sessions = history.sessions
+        writes = sessions.guards.write
+        if not len(writes):
+            return passed
+        needed = writes[isin(writes, sessions.source)]
+        for happened in (writes, needed) if len(needed) < len(writes) else (writes,):
+            operations = sessions.operation[happened].astype(np.int64)
+            supposed = session_history(history.execution, happened=operations).detach()
+            result = self._guess(supposed, options) or self._decide(supposed, options)
+            if result.verdict is Verdict.HOLDS:
+                return result
+
+        first = history.event(sessions.operation[writes[0]])
+        why = (
+            f"some reads need a cas that got no response (the first is {first}), "
+            "but no order was found in which it sees the value that it expects"
+        )
+        reasons = (*result.reasons, Statement(Why.AMBIGUOUS, why))
+        return replace(passed, reasons=reasons, tried=(*result.tried, RETRY), certificate=None)
 
     def _judge(self, history: SessionHistory, options: Options) -> CheckResult:
         module, _, function = f"{__package__}.{self.home}".rpartition(".")
@@ -137,6 +184,14 @@ class _SessionCheck:
             remark = f"{self.name.partition('.')[2]} {ONLY_BY_LATER_WRITES}"
             result = replace(result, remark=remark, remarkable=True)
         return _add_sources(result, history, solved, "a write by a search")
+
+
+def _has_linearizable_updates(execution: Execution) -> bool:
+    """Whether real time explains the updates' responses, such as that of a cas that says no."""
+    from tracekit.checks.consistency.linearizability.check import linearizable
+
+    is_read = functions_of(execution.operations, execution.derive(history_of).model) == READ
+    return linearizable(with_open(execution, is_read), execution.options).verdict is Verdict.HOLDS
 
 
 def _add_sources(

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 import numpy as np
 
-from tracekit.base.arrays import Int32, Int64, factorize, isin, order_by
+from tracekit.base.arrays import Int32, Int64, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, Statement, Why, code_of
 from tracekit.base.words import count, listed
@@ -45,6 +45,7 @@ MAX_LISTED = 20
 
 DISTINCT = "write unique values, which makes the check decidable"
 """The advice when it stays unclear which writes the reads saw."""
+RETRY = "have clients retry or read back operations that got no response"
 
 CAUSES = (Link.PROGRAM_ORDER, Link.READS_FROM, Link.MESSAGE)
 StepT = TypeVar("StepT", int, str)
@@ -173,17 +174,21 @@ class SessionHistory(History):
         return ordered
 
 
-def session_history(execution: Execution, unread: Int64 | None = None) -> SessionHistory:
+def session_history(
+    execution: Execution, unread: Int64 | None = None, happened: Int64 | None = None
+) -> SessionHistory:
     """Builds the sessions. Use it through `execution.derive`. O(m log m).
 
     Raises what `history_of` raises.
 
-    unread: see `sessions_of`.
+    unread, happened: see `sessions_of`.
     """
     history = execution.derive(history_of)
     operations = execution.operations
     subhistories = split_by_key(history)
-    build_sessions = partial(sessions_of, execution.trace, operations, subhistories.actions)
+    build_sessions = partial(
+        sessions_of, execution.trace, operations, subhistories.actions, happened=happened
+    )
 
     initial = subhistories.initial
     assumes = assumed_empty(history.choice_or_default)
@@ -248,8 +253,11 @@ def reads_of_initial_values(history: SessionHistory) -> Int64:
     moved_on = np.full(len(sessions), len(sessions))
     others = np.flatnonzero(~initial)
     moved_on[own[others[::-1]]] = others[::-1]
-    reads = np.flatnonzero(initial)
-    operations: Int64 = sessions.operation[reads[reads < moved_on[own[reads]]]].astype(np.int64)
+    guards = sessions.guards
+    key = sessions.key[guards.write]
+    expects_initial = first.written[key] & (guards.value == first.values[key])
+    reads = concat(np.flatnonzero(initial), guards.write[expects_initial])
+    operations: Int64 = sessions.operation[reads[reads <= moved_on[own[reads]]]].astype(np.int64)
     return operations
 
 
@@ -265,9 +273,8 @@ def _may_be_initial(subhistories: Subhistories, sessions: Sessions) -> bool:
     )
     later = later_in_time | later_in_session
     early = operations.start[operation_of] <= first_update_times(subhistories)[sessions.key]
-    return bool(
-        ((source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early).any()
-    )
+    is_doubtful = (source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early
+    return bool(is_doubtful.any()) or len(sessions.guards.write) > 0
 
 
 def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
@@ -416,7 +423,7 @@ def guess_reads_from(execution: Execution) -> SessionHistory:
 
     # Look each read up in a sorted list of (key and value, row) pairs of the writes.
     pairs = factorize(code)[1] * (len(execution.trace) + 1)
-    asked = pairs[reads] + operations.completion[sessions.operation[reads]]
+    asked = pairs[reads] + np.maximum(operations.completion[sessions.operation], row)[reads]
     at = np.searchsorted(pairs[order] + row[order], asked) - 1
     earlier = (at >= 0) & (pairs[order[np.maximum(at, 0)]] == pairs[reads])
     following = np.minimum(at + 1, len(order) - 1)

@@ -13,12 +13,24 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    combine_codes,
+    concat,
+    factorize,
+    isin,
+    order_by,
+    unique,
+)
 from tracekit.base.immutable import immutable
 from tracekit.base.words import listed
 from tracekit.checks.consistency.history import History, history_of
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions, Calls
 from tracekit.history.operations import NEVER, Outcome
+
+LONGEST_CAS_CHAIN = 100
+"""How many timed-out cas operations in a row are followed back. Each costs a pass over the history."""
 
 
 @immutable
@@ -101,8 +113,10 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
     actions = subhistories.actions
     history = subhistories.history
     sees_one_value = (actions.equals != ANY) & (actions.or_equals == ANY)
-    reads = np.flatnonzero(sees_one_value & (actions.end != NEVER))
-    precedes_writes, never_written = _compare_with_first_writes(subhistories, reads, by_clock)
+    skew = history.skew if by_clock else None
+    end = _latest_effects(subhistories, skew)
+    reads = np.flatnonzero(sees_one_value & (end != NEVER))
+    precedes_writes, never_written = _compare_with_first_writes(subhistories, reads, end, skew)
 
     declared = history.execution.derive(history_of).choice
     if declared is None or declared.initial != "any":
@@ -111,7 +125,7 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
     # The best evidence is assigned last. A value that was never written is better than one written
     # later, since clocks may be wrong.
     proofs = reads[precedes_writes]
-    proofs = proofs[order_by(never_written[precedes_writes], -actions.end[proofs])]
+    proofs = proofs[order_by(never_written[precedes_writes], -end[proofs])]
     initial = np.full(len(subhistories), ANY)
     initial[subhistories.key[proofs]] = actions.equals[proofs]
 
@@ -125,14 +139,41 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
     return initial
 
 
+def _latest_effects(subhistories: Subhistories, skew: int | None) -> Int64:
+    """Shape (k,): by when each operation has certainly taken effect, or `NEVER`.
+
+    A cas without a response has done so once its value is seen, unless another write of it had begun.
+    """
+    actions = subhistories.actions
+    effect = np.where(actions.effect == actions.equals, ANY, actions.effect)
+    is_cas = (actions.equals != ANY) & (effect >= 0)
+    if not (is_cas & (actions.end == NEVER)).any():
+        return actions.end
+
+    pairs = combine_codes(np.tile(subhistories.key, 2), concat(actions.equals, effect))
+    found, written = np.split(factorize(pairs)[1], 2)
+    end = actions.end.copy()
+    for _ in range(LONGEST_CAS_CHAIN):
+        first_found = np.full(len(pairs), NEVER)
+        np.minimum.at(first_found, found, end)
+        seen = first_found[written]
+        limit = NEVER if skew is None else np.minimum(seen, NEVER - skew) + skew
+        had_begun = actions.start <= limit
+        is_sole_writer = had_begun & (np.bincount(written, had_begun)[written] == 1)
+        happened = is_cas & (end == NEVER) & is_sole_writer & (seen != NEVER)
+        if not happened.any():
+            break
+        end[happened] = seen[happened]
+    return end
+
+
 def _compare_with_first_writes(
-    subhistories: Subhistories, reads: Int64, by_clock: bool
+    subhistories: Subhistories, reads: Int64, end: Int64, skew: int | None
 ) -> tuple[Bool, Bool]:
     """Returns which reads precede all writes of their values, and which have no such write."""
     actions = subhistories.actions
     key = subhistories.key
     operations = subhistories.history.operations
-    skew = subhistories.history.skew
     precedes_writes = np.ones(len(reads), np.bool_)
     never_written = np.ones(len(reads), np.bool_)
 
@@ -159,8 +200,9 @@ def _compare_with_first_writes(
 
         same_client = operations.process[reader] == operations.process[writer]
         is_written_later = same_client & (operations.completion[reader] < operations.row[writer])
-        if skew is not None and by_clock:
-            is_written_later |= actions.end[reads] + skew < actions.start[write]
+        is_written_later &= actions.end[reads] != NEVER
+        if skew is not None:
+            is_written_later |= end[reads] + skew < actions.start[write]
         precedes_writes &= is_written_later | is_unwritten
         never_written &= is_unwritten
     return precedes_writes, never_written

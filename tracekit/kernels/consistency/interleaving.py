@@ -1,14 +1,17 @@
 """A depth-first search for an interleaving of sessions where every read returns the latest write.
 
 Nodes, chains, `heads` and `edges` are as in `tracekit.kernels.consistency.causal`. `steps` has
-shape (n, 4): kind, key, value and source. The state is each chain's position (`cursor`) and each
-key's last write (`current`, -1 for the initial value). These rules keep the search small:
+a row for each node: kind, key, value, source and guard. The write of a compare-and-set has a
+*guard*: a further row with a read that must fit at the moment of the write. The state is each
+chain's position (`cursor`) and each key's last write (`current`, -1 for the initial value). These
+rules keep the search small:
 
 * A read that fits is taken at once, since it changes nothing.
 * A write never overwrites a value that a read with a known source has yet to see.
 * A write is *safe* if it overwrites no such value, all its reads can follow at once, and its key
   has no ambiguous read. Any valid continuation can be reordered to start with it and its reads, so
-  nothing else needs to be tried.
+  nothing else needs to be tried. A compare-and-set is safe even if its reads cannot follow yet,
+  since no other write of its key can come first.
 * A dead-end state is remembered exactly, as the cursors and the values of keys with ambiguous
   reads. For any other key, either no read needs its last write any more, or the cursors determine
   it.
@@ -32,7 +35,7 @@ read of any write of its value; the same or of the initial value; and a read tha
 nothing.
 """
 
-KIND, KEY, VALUE, SOURCE = range(4)
+KIND, KEY, VALUE, SOURCE, GUARD = range(5)
 
 # The entries of `progress`, which lets the search stop after any step and resume.
 COUNT, DEPTH, STEPS, STATES, LONGEST, PHASE = range(6)
@@ -82,7 +85,7 @@ def pending_index(u: int, steps: Array) -> int:
 
     Initial values are counted after all the writes.
     """
-    if steps[u, KIND] != READ:
+    if u < 0 or steps[u, KIND] != READ:
         return -1
     return int(steps[u, SOURCE]) if steps[u, SOURCE] >= 0 else len(steps) + int(steps[u, KEY])
 
@@ -150,7 +153,11 @@ def next_write(
         # The initial value of a key is counted after the nodes.
         key = steps[u, KEY]
         overwritten = current[key] if current[key] >= 0 else n + key
-        if pending[overwritten] > 0 or is_blocked(u, nodes, heads, edges, cursor):
+        guard = steps[u, GUARD]
+        if guard >= 0 and not fits(guard, steps, current):
+            continue
+        own_reads = 1 if pending_index(guard, steps) >= 0 else 0
+        if pending[overwritten] > own_reads or is_blocked(u, nodes, heads, edges, cursor):
             continue
         best = u
     return best
@@ -163,6 +170,7 @@ def put(
     steps: Array,
     cursor: Array,
     current: Array,
+    pending: Array,
     hidden: Array,
     order: Array,
     count: int,
@@ -171,6 +179,9 @@ def put(
 
     hidden: for each position, the write that it replaced.
     """
+    place = pending_index(steps[u, GUARD], steps)
+    if place >= 0:
+        pending[place] -= 1
     key = steps[u, KEY]
     hidden[count] = current[key]
     current[key] = u
@@ -195,12 +206,13 @@ def undo(
         count -= 1
         u = order[count]
         cursor[nodes[u, 0]] -= 1
+        read = u
         if steps[u, KIND] <= OPEN:
             current[steps[u, KEY]] = hidden[count]
-        else:
-            place = pending_index(u, steps)
-            if place >= 0:
-                pending[place] += 1
+            read = steps[u, GUARD]
+        place = pending_index(read, steps)
+        if place >= 0:
+            pending[place] += 1
 
 
 @kernel
@@ -293,7 +305,7 @@ def run(
 
     rank: shape (n,): the order in which to try writes.
     open_keys: the keys with ambiguous reads.
-    pending: shape (n + keys,): the remaining reads of each write, and of each key's initial value.
+    pending: the remaining reads of each row of `steps`, and then of each key's initial value.
     branches: shape (n + 1, 2).
     states, table: the dead-end states and their hash table.
     reached: shape (k,): the cursors of the longest order so far.
@@ -324,13 +336,13 @@ def run(
                 looked += 1
                 if is_open_key[steps[u, KEY]]:
                     continue
-                put(u, nodes, steps, cursor, current, hidden, order, count)
+                put(u, nodes, steps, cursor, current, pending, hidden, order, count)
                 after = count + 1
                 if pending[u] > 0:
                     after = take_reads(
                         starts, nodes, steps, heads, edges, cursor, current, pending, order, after
                     )
-                if pending[u] == 0:
+                if pending[u] == 0 or steps[u, GUARD] >= 0:
                     progress[COUNT] = after
                     safe = True
                 else:
@@ -370,7 +382,7 @@ def run(
             )
             if u >= 0:
                 branches[depth - 1, 1] = rank[u]
-                put(u, nodes, steps, cursor, current, hidden, order, mark)
+                put(u, nodes, steps, cursor, current, pending, hidden, order, mark)
                 progress[COUNT] = mark + 1
                 progress[PHASE] = ADVANCE
                 continue

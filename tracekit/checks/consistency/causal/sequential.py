@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.consistency.causal.certificate import omission
@@ -18,6 +18,7 @@ from tracekit.checks.consistency.causal.witness import WitnessBuilder
 from tracekit.checks.consistency.session_history import (
     DISTINCT,
     MAX_LISTED,
+    RETRY,
     SessionFindings,
     SessionHistory,
 )
@@ -50,12 +51,6 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
 
     outcome = search(chains, saturated, budget)
     method = f"ordering constraints, then {'a search' if outcome.states else 'a greedy order'}"
-    if outcome.found and _splits_a_cas(chains, outcome):
-        why = (
-            "in the order that was found, another write comes between the read and the write of a "
-            "compare-and-set"
-        )
-        return SessionFindings(reasons=(Statement(Why.UNSUPPORTED, why),), method=method)
     if outcome.found:
         return SessionFindings(method=method, certificate=_certificate(chains, outcome))
     if outcome.exhausted:
@@ -72,19 +67,11 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
     return SessionFindings(reasons=reasons, tried=tried, method=method, facts=facts)
 
 
-def _splits_a_cas(chains: Chains, outcome: Outcome) -> bool:
-    """Whether another write of the key comes between some compare-and-set's read and write."""
-    order = chains.entry[outcome.order]
-    sessions = chains.history.sessions
-    order = order[order_by(sessions.key[order])]
-    writes = np.zeros(len(sessions), np.int64)
-    writes[order] = np.cumsum(sessions.write[order])
-    swaps = np.flatnonzero(np.diff(sessions.operation) == 0)
-    return bool((writes[swaps + 1] != writes[swaps] + 1).any())
-
-
 def _certificate(chains: Chains, outcome: Outcome) -> dict[str, Any]:
-    order = chains.operation[outcome.order]
+    sessions = chains.history.sessions
+    entries = chains.entry[outcome.order]
+    # A compare-and-set takes effect at its write.
+    order = sessions.operation[entries[~isin(entries, sessions.swaps)]]
     return omission("sequence", len(order)) or {
         "kind": "sequence",
         "order": [chains.history.event(operation) for operation in order],
@@ -143,6 +130,6 @@ def _advice(history: SessionHistory, outcome: Outcome, options: Options) -> tupl
     if history.ambiguity:
         tried.append(DISTINCT)
     if history.sessions.open.any():
-        tried.append("have clients retry or read back operations that got no response")
+        tried.append(RETRY)
     tried.append("--check consistency.causal, which is weaker but much faster to decide")
     return tuple(tried)

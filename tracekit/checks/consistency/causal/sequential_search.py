@@ -7,13 +7,13 @@ from itertools import count
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int32, factorize, inverse_permutation, isin, order_by
+from tracekit.base.arrays import Int32, concat, factorize, inverse_permutation, isin, order_by
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.causal.order import Chains
 from tracekit.checks.consistency.causal.saturation import Saturated
 from tracekit.execution import Budget
-from tracekit.history.sessions import AMBIGUOUS, INITIAL
+from tracekit.history.sessions import INITIAL, NONE
 from tracekit.kernels.consistency import interleaving
 from tracekit.kernels.engine import COMPILE_FROM, kernels
 
@@ -61,23 +61,33 @@ class Outcome:
 
 
 def steps_of(chains: Chains) -> Int32:
-    """int32, shape (n, 4): the kind, key, value and source of each node, for the kernel."""
+    """int32, shape (n + g, 5): the kernel's rows for the nodes, and then for the guards."""
     sessions = chains.history.sessions
-    entry = chains.entry
-    source = chains.nodes[:, 2]
-    steps = np.empty((len(entry), 4), np.int32)
-    may_be_initial = isin(sessions.value[entry], sessions.initial)
+    guards = sessions.guards
+    # A completed compare-and-set is guarded by a copy of its read.
+    swaps = sessions.swaps
+    copied = concat(chains.entry, swaps)
+    entry = concat(copied, guards.write)
+    value = concat(sessions.value[copied], guards.value)
+    source = concat(sessions.source[copied], guards.source)
+    key = sessions.key[entry]
+
     kind = np.where(sessions.open[entry], interleaving.OPEN, interleaving.WRITE)
-    read = ~sessions.write[entry]
+    read = source != NONE
     kind[read] = interleaving.READ
-    either = read & (source == AMBIGUOUS)
-    kind[either] = np.where(may_be_initial[either], interleaving.BLANK, interleaving.EITHER)
-    kind[either & sessions.unclear_keys[chains.nodes[:, 1]]] = interleaving.FREE
+    either = read & (source < INITIAL)
+    may_be_initial = isin(value[either], sessions.initial)
+    kind[either] = np.where(may_be_initial, interleaving.BLANK, interleaving.EITHER)
+    kind[either & sessions.unclear_keys[key]] = interleaving.FREE
+
+    steps = np.full((len(entry), 5), -1, np.int32)
     steps[:, interleaving.KIND] = kind
-    steps[:, interleaving.KEY] = chains.nodes[:, 1]
-    steps[:, interleaving.VALUE] = factorize(sessions.value)[1][entry]
-    # In `current`, -1 also means the initial value.
-    steps[:, interleaving.SOURCE] = np.maximum(source, INITIAL)
+    steps[:, interleaving.KEY] = key
+    steps[:, interleaving.VALUE] = factorize(value)[1]
+    # Other sources stay -1, which also means the initial value in `current`.
+    steps[source >= 0, interleaving.SOURCE] = chains.node[source[source >= 0]]
+    guarded = chains.node[concat(swaps + 1, guards.write)]
+    steps[guarded, interleaving.GUARD] = np.arange(len(sessions), len(entry))
     return steps
 
 
