@@ -21,8 +21,8 @@ INTRODUCTION = """# Python API
 This page describes every [public name](compatibility.md). For an introduction, see
 [Python](python.md), [pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md)."""
 ORDER_MEMBERS = (
-    "precedes", "concurrent", "past", "future", "path", "linearized", "frontiers", "lamport", "edges", "unordered",
-    "words", "to_networkx",
+    "precedes", "concurrent", "is_unknown", "past", "future", "path", "linearized", "frontiers", "lamport", "edges",
+    "unordered", "words", "to_networkx",
 )  # fmt: skip
 
 

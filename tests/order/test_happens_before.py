@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from itertools import combinations, pairwise, product
 from typing import Any
 
@@ -38,7 +39,10 @@ def check_against_definition(rows: list[Row]) -> None:
     pairs = np.array(list(product(range(n), repeat=2)), np.int64).reshape(-1, 2)
     found = hb.precedes(pairs[:, 0], pairs[:, 1])
     assert {(i, j) for (i, j), yes in zip(pairs.tolist(), found, strict=True) if yes} == before
-    concurrent = hb.concurrent(pairs[:, 0], pairs[:, 1])
+    with warnings.catch_warnings(record=True) as warned:
+        warnings.simplefilter("always")
+        concurrent = hb.concurrent(pairs[:, 0], pairs[:, 1])
+    assert bool(warned) == hb.is_unknown(pairs[:, 0], pairs[:, 1]).any()
     assert all(
         yes == (i != j and (i, j) not in before and (j, i) not in before)
         for (i, j), yes in zip(pairs.tolist(), concurrent, strict=True)

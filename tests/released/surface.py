@@ -32,8 +32,8 @@ from typing import Any
 MANUAL = Path(__file__).parents[2] / "docs/reference/compatibility.md"
 LISTS = ("checks", "models", "formats", "protocols", "samples")
 ORDER_MEMBERS = (
-    "concurrent", "edges", "frontiers", "future", "lamport", "linearized", "past", "path",
-    "precedes", "to_networkx", "unordered", "words",
+    "concurrent", "edges", "frontiers", "future", "is_unknown", "lamport", "linearized", "past",
+    "path", "precedes", "to_networkx", "unordered", "words",
 )  # fmt: skip
 """What the manual shows of ``Execution.happens_before``, whose class has no public import path."""
 OWN_SYSTEM = """

@@ -267,7 +267,9 @@ def _around(execution: Execution, event: str) -> str:
     row = row_of(execution, event)
     before = len(order.past(row))
     after = len(order.future(row))
-    beside = int(order.concurrent(row, range(len(trace))).sum())
+    unknown = int(order.is_unknown(row, range(len(trace))).sum())
+    concurrent = len(trace) - 1 - before - after - unknown
+    unknown_text = f", {unknown:,} in an unknown order" if unknown else ""
     fields = ", ".join(f"{name} {value}" for name, value in trace.fields(row).items())
     place = trace.source(row)
     head = [
@@ -275,7 +277,7 @@ def _around(execution: Execution, event: str) -> str:
         *(f"  {line}" for line in wrapped(clean(fields), width() - 2)),
         (
             f"  {count(before, 'event')} happened before it, {after:,} after it, "
-            f"{beside:,} concurrently"
+            f"{concurrent:,} concurrently{unknown_text}"
         ),
     ]
     drawn = lanes(execution, neighbourhood(execution, row), row, style, width())

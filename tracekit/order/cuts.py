@@ -38,7 +38,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.arrays import Int64, isin, order_by, union
 from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
@@ -130,11 +130,11 @@ class Cut:
 
     @cached_property
     def doubtful(self) -> Int64:
-        """The rows in the cut whose past is unknown.
+        """The rows in the cut whose past is unknown, such as receives without a known send.
 
         If there are any, `consistent` may wrongly be true.
         """
-        rows = self.order.unordered
+        rows = union(self.order.unordered, self.order.unlinked)
         inside: Int64 = rows[self._includes(rows)]
         return inside
 

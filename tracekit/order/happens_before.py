@@ -21,8 +21,8 @@ they are `recovered` from those. A receive is then any event that learned of oth
 events, and it may have several senders.
 
 Where evidence is lacking, the order says too little. A receive without a known send adds no edge,
-so related events may look concurrent. Events on or after a cycle, which only a faulty recording
-has, are `unordered`: they are not even called concurrent.
+so related events may look concurrent; `is_unknown` says which. Events on or after a cycle, which
+only a faulty recording has, are `unordered`: they are not even called concurrent.
 
 The vectors are computed on first use. If they would be too large, only the requested components are
 computed, since a trace with one process per request may have 100,000 processes.
@@ -32,6 +32,7 @@ Start with `HappensBefore.of` and `precedes`. Events are identified by their *ro
 
 from __future__ import annotations
 
+import warnings
 from dataclasses import KW_ONLY, field, replace
 from functools import cached_property
 from itertools import pairwise
@@ -55,10 +56,16 @@ from tracekit.trace.trace import Trace
 if TYPE_CHECKING:
     import networkx as nx
 
+    from tracekit.order.missing_links import MissingLinks
+
 SAME_PROCESS = Statement(Link.PROGRAM_ORDER, "same process")
 HAPPENS_BEFORE = Statement(Link.HAPPENS_BEFORE, "happens before")
 CAUSAL = Statement(Link.HAPPENS_BEFORE, "causal (vector clock)")
 """The reason for an edge that was recovered from vector clocks."""
+MAY_BE_LINKED = (
+    "some of these events may only look concurrent, because not every receive has a known send. "
+    "is_unknown(a, b) tells which; message ids or vector clocks would settle it"
+)
 MAX_HELD_COMPONENTS = 1 << 28
 """The most vector components that are held at once if only some are needed (1 GiB)."""
 MAX_WALKS = 32
@@ -401,15 +408,50 @@ class HappensBefore:
 
         It is false for events of different processes if one is `unordered`, since then it is
         unknown. A fault is concurrent with everything.
+
+        If some receives have no known send, events may only look concurrent. The result is then true
+        with a warning, and `is_unknown` tells such pairs from the others.
         """
         first = self.trace.rows(first)
         second = self.trace.rows(second)
-        fault = self.trace.kind == Kind.FAULT
-        unknown = (self._unordered[first] | self._unordered[second]) & ~(
-            fault[first] | fault[second]
-        )
-        apart: NDArray[np.bool_] = (first != second) & ~unknown
-        return apart & ~self.precedes(first, second) & ~self.precedes(second, first)
+        concurrent = self._are_unrelated(first, second) & ~self._has_unordered(first, second)
+        if (concurrent & self._missing_links.may_link(first, second)).any():
+            warnings.warn(MAY_BE_LINKED, stacklevel=2)
+        return concurrent
+
+    def is_unknown(self, first: Any, second: Any) -> NDArray[np.bool_]:
+        """Whether the recording leaves the order of two events open, elementwise.
+
+        Neither is known to precede the other, but one is `unordered`, or a message whose send is not
+        known may link them.
+        """
+        first = self.trace.rows(first)
+        second = self.trace.rows(second)
+        may_be_linked = self._missing_links.may_link(first, second)
+        is_open = may_be_linked | self._has_unordered(first, second)
+        return is_open & self._are_unrelated(first, second)
+
+    @cached_property
+    def _missing_links(self) -> MissingLinks:
+        from tracekit.order.missing_links import MissingLinks
+
+        return MissingLinks(self.messages, self.program, has_vectors=self.recovered is not None)
+
+    @property
+    def unlinked(self) -> Rows:
+        """The rows of the receives that may have a recorded sender, but whose send is not known."""
+        return self._missing_links.receives
+
+    def _are_unrelated(self, first: Rows, second: Rows) -> NDArray[np.bool_]:
+        is_related = self.precedes(first, second) | self.precedes(second, first)
+        unrelated: NDArray[np.bool_] = (first != second) & ~is_related
+        return unrelated
+
+    def _has_unordered(self, first: Rows, second: Rows) -> NDArray[np.bool_]:
+        is_fault = self.trace.is_kind(Kind.FAULT)
+        unordered: NDArray[np.bool_] = self._unordered[first] | self._unordered[second]
+        unordered &= ~is_fault[first] & ~is_fault[second]
+        return unordered
 
     def frontiers(self, rows: Any) -> NDArray[np.int64]:
         """int64, shape (k, processes): the vector timestamp of each row. O(k p).
@@ -601,7 +643,8 @@ class HappensBefore:
             return HAPPENS_BEFORE
         if bool(self.precedes(second, first)):
             return "after"
-        return "concurrent" if bool(self.concurrent(first, second)) else "order unknown"
+        is_unknown = first == second or bool(self.is_unknown(first, second))
+        return "order unknown" if is_unknown else "concurrent"
 
     def senders(self, row: int | str) -> Rows:
         """The rows of the events that have an edge to this one."""

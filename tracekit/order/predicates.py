@@ -21,6 +21,7 @@ from typing import Any, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
@@ -195,7 +196,7 @@ def definitely(
     scope = Scope.of(order, within, limit, budget_s, clocks)
     if scope.empty:
         return Detection(None, ALL_OBSERVATIONS, reason=EMPTY)
-    if within is not None and len(scope.high.doubtful):
+    if within is not None and len(_unordered(scope.high)):
         return Detection(None, ALL_OBSERVATIONS, reason=_why_order_unknown(scope.high))
     return _add_typo_remarks(_definitely(scope, condition), binder)
 
@@ -251,7 +252,7 @@ def extremes(
     ]
     for i, one in enumerate(bounds):
         if one.cut is not None and one.value is not None:
-            unsure = len(one.cut.doubtful)
+            unsure = len(_unordered(one.cut))
             bounds[i] = (
                 Extreme(None, None, _why_order_unknown(one.cut))
                 if unsure
@@ -307,7 +308,7 @@ def _conjunctive(scope: Scope, condition: Condition, conjunctions: list[Conjunct
             reduced = {p: truth[relevant.states[p]] for p, truth in conjunction.items()}
             counts = _earliest(_stepwise(relevant), reduced)
             cut = None if counts is None else relevant.cut(counts)
-        if cut is not None and not len(cut.doubtful):
+        if cut is not None and not len(_unordered(cut)):
             return Detection(True, method, cut)
         unsure = unsure if cut is None else cut
     if unsure is not None:
@@ -340,7 +341,7 @@ def _decide_total(scope: Scope, condition: Sum) -> Detection:
                 return _search(scope, condition)
             if part is scope:
                 return Detection(False, method)
-        elif not len(outcome.cut.doubtful):
+        elif not len(_unordered(outcome.cut)):
             return Detection(True, method, outcome.cut)
     return Detection(None, method, reason=_why_order_unknown(scope.high))
 
@@ -352,7 +353,7 @@ def _search(scope: Scope, condition: Condition) -> Detection:
     if isinstance(relevant, str):
         return Detection(None, method, reason=relevant)
     lattice = Lattice(relevant, condition)
-    cut, unsure = lattice.witness(lambda cut: not len(cut.doubtful))
+    cut, unsure = lattice.witness(lambda cut: not len(_unordered(cut)))
     if cut is not None:
         return Detection(True, method, cut, examined=lattice.examined)
     reason = lattice.why_stopped or ("" if unsure is None else _why_order_unknown(unsure))
@@ -412,7 +413,7 @@ def _unless_doubtful(scope: Scope, no: Detection) -> Detection:
 
     The result's observation may then not exist.
     """
-    if not len(scope.high.doubtful):
+    if not len(_unordered(scope.high)):
         return no
     return replace(no, answer=None, reason=_why_order_unknown(scope.high))
 
@@ -421,9 +422,16 @@ def _out_of_time(done: int, total: int) -> Statement:
     return Statement(Why.BUDGET, f"time ran out after {done:,} of {total:,} conjunctions")
 
 
+def _unordered(cut: Cut) -> Int64:
+    """The `doubtful` rows of a cut, except the receives that `unjoined` judges more exactly."""
+    rows = cut.order.unordered
+    inside: Int64 = rows[cut.order.program.index[rows] < cut.counts[cut.order.trace.process[rows]]]
+    return inside
+
+
 def _why_order_unknown(cut: Cut) -> Statement:
-    name = cut.order.trace.event(int(cut.doubtful[0]))
-    why = f"the predecessors of {len(cut.doubtful):,} events are not known (first: {name})"
+    name = cut.order.trace.event(int(_unordered(cut)[0]))
+    why = f"the predecessors of {len(_unordered(cut)):,} events are not known (first: {name})"
     return Statement(Why.ORDER_UNKNOWN, why)
 
 

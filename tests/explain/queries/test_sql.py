@@ -11,6 +11,7 @@ import re
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pyarrow as pa
 import pytest
 
@@ -46,7 +47,7 @@ def test_the_page_lists_the_columns_of_each_view() -> None:
 def test_the_functions_are_reachability() -> None:
     trace = tracekit.read_trace("lamport-mutex")
     found = rows(
-        trace.select(trace.seq < 15),
+        trace.select(np.arange(len(trace)) < 70),
         """with recursive
         e as (select event, process, seq from events where kind != 'fault'),
         edge(x, y) as (select send, receive from messages
@@ -66,6 +67,13 @@ def test_unknown_values_are_null() -> None:
     assert rows(RUN, query) == [(True, None, None)]
     cycle = run("a receive 1, a send 2, b receive 2, b send 1")
     assert rows(cycle, "select precedes('a:0', 'b:1'), concurrent('a:0', 'b:1')") == [(None, None)]
+
+
+@pytest.mark.slow
+def test_events_that_a_message_without_an_id_may_link_are_not_called_concurrent() -> None:
+    without_ids = run("a internal, a send, b internal, b receive, b internal")
+    query = "select concurrent('a:0', 'b:2'), precedes('a:0', 'b:2'), concurrent('a:0', 'b:0')"
+    assert rows(without_ids, query) == [(None, None, True)]
 
 
 @pytest.mark.slow

@@ -1,12 +1,12 @@
 """Happens-before as SQL functions, evaluated on whole batches of pairs. O(log n) per pair.
 
-They return NULL where the recording contradicts itself or lacks a clock.
+They return NULL where the recording contradicts itself, lacks a clock, or does not say which send a
+receive belongs to.
 """
 
 from __future__ import annotations
 
 import threading
-from functools import cached_property
 from typing import Any
 
 import numpy as np
@@ -59,17 +59,10 @@ class Order:
             order = self.execution.happens_before
             before = order.precedes(first, second)
             related = before | order.precedes(second, first) | (first == second)
-            return (
-                before,
-                related,
-                absent | (~related & (self._unordered[first] | self._unordered[second])),
-            )
-
-    @cached_property
-    def _unordered(self) -> Bool:
-        is_unordered = self.execution.trace.is_kind(Kind.FAULT)
-        is_unordered[self.execution.happens_before.unordered] = True
-        return is_unordered
+            kind = self.execution.trace.kind
+            has_fault = (kind[first] == Kind.FAULT) | (kind[second] == Kind.FAULT)
+            unknown = order.is_unknown(first, second) | (has_fault & ~related)
+            return before, related, absent | unknown
 
     def _rows(self, argument: pa.ChunkedArray) -> Int64:
         """The row of each named event.

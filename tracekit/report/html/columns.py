@@ -131,6 +131,7 @@ class Columns:
             "guessed": guessed,
             "guessed_distance": guessed_distance,
             "unordered": self._among(order.unordered),
+            "lacks_links": len(order.unlinked) > 0,
             **{mark: self._among(rows[rows < self.checked]) for mark, rows in marks.items()},
         }
 

@@ -8,7 +8,7 @@ import { path, relation } from "./order.js";
 /** @param {any} run @param {number} event @param {{cone: import("./order.js").Cone | null, second: number}} selection */
 export function record(run, event, { cone: chosen, second }) {
   const { events, time, omitted } = run;
-  const [least, most] = events.part || events.marks.unordered.size || run.partial.length ? ["at least ", "at most "] : ["", ""];
+  const [least, most] = events.part || events.marks.unordered.size || events.packed.lacks_links || run.partial.length ? ["at least ", "at most "] : ["", ""];
   const rows = [...events.fields.values()].map((field) => [field.name, field.at(event)]).filter(([, value]) => value !== null);
   const guess = events.guesses.sendOf(event);
   const around = chosen && chosen.event === event ? chosen : null;
@@ -46,6 +46,7 @@ function between({ events, partial }, chosen, second) {
   const [first, last] = how === "past" ? [second, chosen.event] : [chosen.event, second];
   const [a, b] = [traced(events.name(first), "id"), traced(events.name(last), "id")];
   if (how === "unknown") return el("p", { class: "between" }, "This report cannot tell whether messages order ", a, " and ", b, ", because it does not include all the messages between them.");
+  if (how === "concurrent" && events.packed.lacks_links) return el("p", { class: "between" }, "No known message orders ", a, " and ", b, ". But the sends of some receives are not known, so they may not be concurrent.");
   if (how === "concurrent" && (!events.sent.length || partial.length)) return el("p", { class: "between" }, partial.length ? "No message in this report orders " : "No message orders ", a, " and ", b, ".");
   if (how === "concurrent") return el("p", { class: "between" }, a, " and ", b, " are concurrent, so neither could have influenced the other.");
   const chain = path(events, first, last) || [];
