@@ -162,3 +162,14 @@ def test_standard_output_is_a_device_unless_it_adds_to_a_log(tmp_path):
     (tmp_path / "ci.log").write_bytes(LOGS["text"])
     assert shell(f"{command} >> ci.log", tmp_path).returncode == 2
     assert (tmp_path / "ci.log").read_bytes() == LOGS["text"]
+
+
+@pytest.mark.slow
+def test_a_trace_that_was_saved_without_seq_is_still_replaced(tmp_path):
+    path = tmp_path / "run.parquet"
+    trace = library.read_trace("chandy-lamport")
+    library.write_parquet(trace, path)
+    pq.write_table(pq.read_table(path).drop_columns("seq"), path)
+
+    library.write_parquet(trace, path)
+    assert "seq" in pq.read_schema(path).names

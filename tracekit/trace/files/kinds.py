@@ -43,9 +43,11 @@ def _has_trace_columns(path: Path) -> bool:
 
     try:
         with path.open("rb") as file:
-            return {"process", "seq", "kind"} <= set(pq.read_schema(file).names)
+            schema = pq.read_schema(file)
     except (OSError, ValueError, pa.ArrowException):
         return False
+    is_ours = "seq" in schema.names or b"tracekit.run" in (schema.metadata or {})
+    return is_ours and {"process", "kind"} <= set(schema.names)
 
 
 def _lists_columns(path: Path) -> bool:
