@@ -11,7 +11,7 @@ from tests.support.case_manifests import CASES
 FORMATS = ("parquet", "jsonl", "csv")
 READING = ("--line", "--from", "--order", "--repeats")
 ABOUT_FILES = ("--join", "--separate", "--separate-tests", "--follow", "--horizon", "--baseline")
-FLAGS = ("--join", "--separate", "--separate-tests", "--follow", "--complete")
+FLAGS = ("--join", "--separate", "--separate-tests", "--follow", "--complete", "--all")
 DECIDED = ("holds", "violated")
 BY_NAME = {case["name"]: case for case in CASES}
 NEEDING_METADATA = [

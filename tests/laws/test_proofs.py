@@ -10,6 +10,8 @@ import random
 import pytest
 
 import tracekit
+from tests.laws.proofs.habits import Logged
+from tests.laws.proofs.own_schema import SYSTEMS
 from tests.laws.proofs.runs import (
     PASSED,
     SUBJECTS,
@@ -21,6 +23,7 @@ from tests.laws.proofs.runs import (
     record,
 )
 from tests.laws.proofs.views import Layout, describe, write
+from tracekit.results import Verdict
 
 
 def analyze(folder, rows, view, layout):
@@ -74,3 +77,61 @@ def test_each_bug_is_proven_in_some_view_and_found(name, bug, tmp_path):
             break
     assert run, "no view proves the bug"
     assert analyze(tmp_path, run[0], view, layout).exit_code == VIOLATED
+
+
+# The same law for our own schema, logged as people do
+
+OWN_RUNS = [(name, seed) for name in SYSTEMS for seed in range(20)]
+
+
+def ways_to_declare(system, logged):
+    """Without options, and with our advice `--complete` if that is true of the log."""
+    is_complete = set(logged.habits).isdisjoint(system.lossy)
+    return [{}, {"complete": True}] if is_complete else [{}]
+
+
+def find_proven_bug(system, logged, seed):
+    """Plays faulty runs until the rows that the habits keep prove a bug."""
+    for attempt in range(50):
+        rows = system.play(1000 * seed + attempt, is_faulty=True)
+        if broken := system.prove(rows, logged.habits):
+            return rows, broken
+    return None
+
+
+@pytest.mark.sweep(slow=6)
+@pytest.mark.parametrize(("name", "seed"), OWN_RUNS)
+def test_a_check_never_holds_against_the_rows_that_are_logged(name, seed, tmp_path):
+    system = SYSTEMS[name]
+    choices = (Logged.choose(system.habits, f"{name} {seed} {number}") for number in range(9))
+    logged, (rows, broken) = next(
+        (logged, bug) for logged in choices if (bug := find_proven_bug(system, logged, seed))
+    )
+    for options in ways_to_declare(system, logged):
+        result = logged.analyze(tmp_path, system.log(rows, logged), **options)
+        holding = {check.check for check in result.checks if check.verdict is Verdict.HOLDS}
+        assert result.exit_code in (VIOLATED, UNKNOWN), (logged, options, broken)
+        assert not holding & broken, (logged, options)
+
+
+@pytest.mark.sweep(slow=6)
+@pytest.mark.parametrize(("name", "seed"), OWN_RUNS)
+def test_a_healthy_run_is_not_accused_however_it_is_logged(name, seed, tmp_path):
+    system = SYSTEMS[name]
+    logged = Logged.choose(system.habits, f"{name} {seed}")
+    rows = system.play(seed, is_faulty=False)
+    assert not system.prove(rows, logged.habits), "the judge is wrong"
+    for options in ways_to_declare(system, logged):
+        result = logged.analyze(tmp_path, system.log(rows, logged), **options)
+        assert result.exit_code in (PASSED, UNKNOWN), (logged, options)
+
+
+@pytest.mark.sweep(slow=2)
+@pytest.mark.parametrize("seed", range(20))
+def test_followers_that_log_their_state_in_place_of_receipts_are_compared(seed, tmp_path):
+    system = SYSTEMS["raft"]
+    logged = Logged(("state for append_entries",), "a file for each process", is_marked=False)
+    rows, broken = find_proven_bug(system, logged, seed)
+    result = logged.analyze(tmp_path, system.log(rows, logged))
+    holding = {check.check for check in result.checks if check.verdict is Verdict.HOLDS}
+    assert result.exit_code == VIOLATED and not holding & broken
