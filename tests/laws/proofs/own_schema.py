@@ -244,9 +244,11 @@ def play_clocks(seed, is_faulty):
         fault = clocks.Fault(draw.choice(receipts[5:]), **mistake)
     rows = clocks.recorded(rows, clocks.Recorder(), processes, fault)
 
-    note = draw.choice(NOTES)
+    # One sort of note recurs, and another may occur only once.
+    notes = 4 * [draw.choice(NOTES)] + [{"kind": "internal", "name": "status"}] * draw.randrange(2)
     sends = [number for number, row in enumerate(rows) if row["kind"] == "send"]
-    for number in sorted(draw.sample(sends[5:], 4), reverse=True):
+    places = sorted(draw.sample(sends[5:], len(notes)), reverse=True)
+    for number, note in zip(places, notes, strict=True):
         shown = {name: rows[number][name] for name in ("process", "lamport", "vclock")}
         rows.insert(number + 1, shown | note)
     return [row | {"vclock": dict(zip(processes, row["vclock"], strict=True))} for row in rows]

@@ -67,6 +67,10 @@ NO_ADDRESSEE = Statement(
     "it has the timestamp of the previous send, which is right only in a multicast; "
     "record the addressees as `peer`",
 )
+MAY_BE_NOTE = Statement(
+    Why.AMBIGUOUS,
+    "it is the only event of its name and keeps the clock, which is right only if it is not a step",
+)
 UNLIMITED = 1 << 40
 """Stands for an unlimited number of missing events."""
 
@@ -273,16 +277,21 @@ class LogicalClocks(RowView):
         return find_copies(self.trace, rows, before)[0], unclear
 
     @cached_property
-    def notes(self) -> Int64:
-        """The rows that show the clock between two steps, such as restarts."""
+    def _notes(self) -> tuple[Int64, Int64]:
+        """The rows that show the clock between two steps, such as restarts, and those that may."""
         rows = self.still[self.has_same_stamp(self.still, self.timed.before[self.still])]
         rows = rows[~isin(self.trace.kind[rows], (Kind.SEND, Kind.RECEIVE))]
         rows = difference(rows, self._shared_lines.rows)
         if not len(rows):
-            return rows
+            return rows, rows
         from tracekit.checks.clock.printed import find_notes
 
         return find_notes(self.trace, self.timed, self.clock, rows)
+
+    @property
+    def notes(self) -> Int64:
+        """The rows that are not judged as steps, because they may only show the clock."""
+        return concat(*self._notes)
 
     @cached_property
     def copies(self) -> Int64:
@@ -428,6 +437,8 @@ class LogicalClocks(RowView):
         )
         unaddressed = self._repeats[1]
         multicasts = Finding(events - len(unaddressed), undecided=unaddressed, why=NO_ADDRESSEE)
+        lone = self._notes[1]
+        lone_notes = Finding(events - len(lone), undecided=lone, why=MAY_BE_NOTE)
 
         compared_any = self.compared or root_causes or any(other.examined for other in others)
         method = "each event against its predecessor and its send"
@@ -436,6 +447,7 @@ class LogicalClocks(RowView):
             "event",
             timestamps,
             multicasts,
+            lone_notes,
             *others,
             examined=events if compared_any else 0,
             facts=all_facts,

@@ -16,7 +16,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.checks.clock.convention import MIN_EVIDENCE
+from tracekit.checks.clock.convention import is_convention
 from tracekit.checks.clock.timed import Timed
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -48,22 +48,25 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
     return printed
 
 
-def find_notes(trace: Trace, timed: Timed, clock: Int64, repeats: Int64) -> Int64:
+def find_notes(trace: Trace, timed: Timed, clock: Int64, repeats: Int64) -> tuple[Int64, Int64]:
     """Chooses the rows that are no steps, among those that repeat their previous timestamp. O(n).
 
-    They are crashes, restarts, and internal events of a sort that recurs and never ticks.
+    They are crashes, restarts, and internal events of a sort that recurs and never ticks. In a log
+    that has such notes, a sort that occurs once may be another. Those rows are returned second.
     """
-    is_note = isin(trace.kind[repeats], (Kind.CRASH, Kind.RESTART))
     ticks = timed.present & (timed.before >= 0) & (clock >= clock[timed.before])
     ticks[repeats] = False
+    steps = np.count_nonzero(ticks & ~trace.is_kind(Kind.SEND, Kind.RECEIVE))
+    is_usual = is_convention(len(repeats), steps)
+    if is_usual and not steps:  # The check reports that internal events do not tick.
+        return repeats[:0], repeats[:0]
+
     idle, sort = _never_ticking(trace, timed, ticks)
     recurs = np.bincount(sort[repeats])[sort[repeats]] > 1
-    is_idle = idle[repeats] & recurs
-
-    # If no internal event ticks, that is the recorder's convention, and is reported as one.
-    if (ticks & trace.is_kind(Kind.INTERNAL)).any() or is_idle.sum() < MIN_EVIDENCE:
-        is_note |= is_idle
-    return repeats[is_note]
+    is_note = isin(trace.kind[repeats], (Kind.CRASH, Kind.RESTART))
+    is_note |= idle[repeats] & (recurs | is_usual)
+    may_be_note = idle[repeats] & ~is_note & is_note.any()
+    return repeats[is_note], repeats[may_be_note]
 
 
 def may_be_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
