@@ -25,6 +25,8 @@ class ErrorKind(StrEnum):
     """The mapping ignores every line, as it does in the log of an idle process."""
     NOT_IN_PIECES = "not-in-pieces"
     """The log can only be read as a whole."""
+    OWN_SCHEMA = "own-schema"
+    """The table is one of tracekit's own, so its columns must not be guessed."""
 
 
 class TracekitError(Exception):

@@ -8,15 +8,19 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrow_functions import from_integers
 from tracekit.base.memory import installed, too_large
 from tracekit.errors import TracekitError
 from tracekit.trace.building.assemble import ROW_REASONS, assemble, limit_columns, validate_columns
+from tracekit.trace.building.cell_types import FindField, field_name
+from tracekit.trace.building.components import name_without_doubt
 from tracekit.trace.building.vectors import VECTORS, NamedClocks
 from tracekit.trace.columns import (
     AnyColumn,
@@ -39,6 +43,7 @@ from tracekit.trace.tables.arrow_types import (
     as_strings,
     needs_conversion,
     schema_spelling,
+    without_views,
 )
 from tracekit.trace.trace import (
     ROW_COUNT,
@@ -70,6 +75,7 @@ def read_parquet(
     path: str | os.PathLike[str],
     columns: Collection[str] | None = None,
     progress: Progress | None = None,
+    find_field: FindField = FIELD.get,
 ) -> Trace:
     """Reads a native trace, batch by batch, into arrays that are allocated once.
 
@@ -78,6 +84,7 @@ def read_parquet(
     columns: the columns to read in addition to the required ones, or None for all. Missing ones are
         ignored.
     progress: called with the number of rows read and the total, possibly from another thread.
+    find_field: gives the fields whose types a column gets, if another tool has changed them.
 
     Raises
     ------
@@ -86,7 +93,7 @@ def read_parquet(
         version.
     """
     try:
-        return _read(open_parquet(as_path(path)), str(as_path(path)), columns, progress)
+        return _read(open_parquet(as_path(path)), str(as_path(path)), columns, progress, find_field)
     except UnicodeDecodeError as error:
         raise damaged(str(path), error) from None
 
@@ -158,6 +165,8 @@ def _stored_bytes(file: SharedFile) -> int:
 
 
 def _whole(file: SharedFile, place: str) -> pa.Table:
+    from tracekit.trace.tables.table_metadata import range_indexes
+
     meta = file.metadata
     if (
         max(
@@ -172,7 +181,11 @@ def _whole(file: SharedFile, place: str) -> pa.Table:
         table.validate(full=True)
     except (pa.ArrowException, OSError, UnicodeDecodeError) as error:
         raise damaged(place, error) from None
-    return table
+    for name, labels in range_indexes(table.schema).items():
+        if len(labels) == len(table):  # Arrow keeps the metadata when it filters rows.
+            numbers = np.arange(labels.start, labels.stop, labels.step)
+            table = table.append_column(name, from_integers(numbers, None))
+    return without_views(table)
 
 
 def damaged(at: str, error: BaseException) -> TracekitError:
@@ -185,7 +198,7 @@ def damaged(at: str, error: BaseException) -> TracekitError:
     return TracekitError("TK105", "the Parquet file is damaged", at=at, found=_first_line(error))
 
 
-def from_table(table: pa.Table) -> Trace:
+def from_table(table: pa.Table, find_field: FindField = FIELD.get) -> Trace:
     """Reads an Arrow table by the same rules as a file.
 
     O(n). Raises TracekitError like `read_parquet`.
@@ -197,10 +210,12 @@ def from_table(table: pa.Table) -> Trace:
         "tracekit.complete": "true",
         **declarations_in(table.schema),
     }
-    return from_rows(table.replace_schema_metadata(metadata), "table")
+    return from_rows(table.replace_schema_metadata(metadata), "table", find_field)
 
 
-def from_rows(table: pa.Table, place: str, total_rows: int | None = None) -> Trace:
+def from_rows(
+    table: pa.Table, place: str, find_field: FindField, total_rows: int | None = None
+) -> Trace:
     """Reads some rows of a file, which have its metadata, as if they were the whole file.
 
     total_rows: the size of the whole table, if these are not all its rows.
@@ -213,7 +228,14 @@ def from_rows(table: pa.Table, place: str, total_rows: int | None = None) -> Tra
         return {name: _from_array(name, table[name], processes, skipped, place) for name in names}
 
     return _assemble(
-        table.schema, len(table), place, None, read, lambda: table["process"].chunks, total_rows
+        table.schema,
+        len(table),
+        place,
+        None,
+        read,
+        lambda: table["process"].chunks,
+        find_field,
+        total_rows,
     )
 
 
@@ -246,14 +268,21 @@ def _converted(table: pa.Table) -> pa.Table:
 
 
 def _read(
-    file: SharedFile, place: str, columns: Collection[str] | None, progress: Progress | None
+    file: SharedFile,
+    place: str,
+    columns: Collection[str] | None,
+    progress: Progress | None,
+    find_field: FindField,
 ) -> Trace:
     from tracekit.trace.tables.row_groups import BATCH
+    from tracekit.trace.tables.table_metadata import range_indexes
 
     with file:
-        if not _has_own_types(file.schema_arrow):
+        if not _has_own_types(file.schema_arrow) or range_indexes(file.schema_arrow):
             table = _converted(_whole(file, place))
-            return from_rows(table.select(_wanted(table.column_names, columns, place)), place)
+            return from_rows(
+                table.select(_wanted(table.column_names, columns, place)), place, find_field
+            )
 
         def process_batches() -> Iterable[pa.Array]:
             return (
@@ -263,7 +292,13 @@ def _read(
 
         read = partial(_read_columns, file, place, progress)
         return _assemble(
-            file.schema_arrow, file.metadata.num_rows, place, columns, read, process_batches
+            file.schema_arrow,
+            file.metadata.num_rows,
+            place,
+            columns,
+            read,
+            process_batches,
+            find_field,
         )
 
 
@@ -271,7 +306,7 @@ def _wanted(names: list[str], columns: Collection[str] | None, place: str) -> li
     wanted = [
         name
         for name in names
-        if columns is None or name in columns or name in (*REQUIRED, "seq", ROW_NUMBER)
+        if columns is None or field_name(name) in columns or name in (*REQUIRED, "seq", ROW_NUMBER)
     ]
     validate_columns(wanted, place)
     return wanted
@@ -284,6 +319,7 @@ def _assemble(
     columns: Collection[str] | None,
     read: Callable[[list[str], list[str], list[SetAside]], dict[str, AnyColumn]],
     process_batches: Callable[[], Iterable[pa.Array]],
+    find_field: FindField,
     total_rows: int | None = None,
 ) -> Trace:
     """Builds the trace of a file or a table.
@@ -329,6 +365,8 @@ def _assemble(
         complete=metadata.get("tracekit.complete") == "true",
         inferred=inferred,
         unsigned=unsigned,
+        find_field=find_field,
+        name_components=name_without_doubt if total_rows is None else None,
     )
     trace = in_written_order(trace)
     if removed.count:
@@ -600,8 +638,8 @@ def _are_named_clocks(name: str, kind: pa.DataType) -> bool:
 
 def _in_order_of_appearance(batches: Iterable[pa.Array]) -> list[str]:
     """Returns the processes, to serve as the components of named clocks."""
-    seen = dict.fromkeys(name for batch in batches for name in batch.unique().to_pylist() if name)
-    return [name for name in seen if name != "nemesis"]
+    names = (batch.unique().drop_null().cast(pa.string()).to_pylist() for batch in batches)
+    return [name for name in dict.fromkeys(chain(*names)) if name not in ("", "nemesis")]
 
 
 def _check_clocks_by_name(name: str, kind: pa.DataType, place: str) -> None:
@@ -610,7 +648,10 @@ def _check_clocks_by_name(name: str, kind: pa.DataType, place: str) -> None:
         if pa.types.is_map(kind)
         else [kind.field(i).type for i in range(kind.num_fields)]
     )
-    if any(not (pa.types.is_integer(t) or pa.types.is_null(t)) for t in types):
+    if any(
+        not (pa.types.is_integer(t) or pa.types.is_floating(t) or pa.types.is_null(t))
+        for t in types
+    ):
         raise TracekitError(
             "TK104",
             f"column {name} has the wrong type",

@@ -18,12 +18,14 @@ from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.find.table_parts import partition_columns, parts_of
+from tracekit.trace.building.cell_types import field_name
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.parquet import damaged, from_rows, open_parquet
 from tracekit.trace.schema import REQUIRED
 from tracekit.trace.tables.arrow_types import schema_spelling
 from tracekit.trace.trace import ROW_NUMBER, SetAsides, Trace, has_times
+from tracekit.vocabulary import find_field
 
 
 class ChunkReader(Protocol):
@@ -67,14 +69,14 @@ class RowGroups:
             names = [
                 old
                 for old, new in spelled
-                if columns is None or new in (*columns, *REQUIRED, "seq")
+                if columns is None or field_name(new) in (*columns, *REQUIRED, "seq")
             ]
             names = [name for name in names if name != ROW_NUMBER]  # A chunk keeps its order.
             batches = file.iter_batches(
                 self.chunk_rows, list(self.groups), names, use_threads=False
             )
             while (table := self._next(batches, file.schema_arrow.metadata)) is not None:
-                chunk = from_rows(table, str(self.path), self.total_rows)
+                chunk = from_rows(table, str(self.path), find_field, self.total_rows)
                 size = len(table)
                 del table  # The trace has a copy.
                 chunk = _from_row(chunk, row)

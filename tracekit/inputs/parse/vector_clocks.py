@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -147,49 +145,6 @@ def _parse(text: str) -> dict[str, int] | None:
             return None
         return {name.encode("utf-8", "replace").decode(): n for name, n in clock.items()}
     return None
-
-
-_ENTRY = re.compile(
-    r"""(?:"([^"]+)"|'([^']+)'|(?<![\w.-])([\w.-]{1,200}))\s*(?::|=>?|->)\s*(\d+)"""
-)
-
-
-def parse_clock(value: Any) -> list[int] | dict[str, int]:
-    """Parses a list or an object of counts, also in the forms that programs print.
-
-    Examples are ``(1, 0)``, ``1|0``, ``{P1: 1}``, ``map[a:1 b:0]`` and ``["a:1", "b:0"]``.
-
-    A missing member counts as 0. Raises ValueError or TypeError for anything else.
-    """
-    if isinstance(value, str) and value.startswith(("[", "{")):
-        with suppress(ValueError, RecursionError):
-            value = json.loads(value)
-    if isinstance(value, list) and value and isinstance(value[0], str) and ":" in value[0]:
-        value = " ".join(str(entry) for entry in value if entry is not None)
-    if isinstance(value, str):
-        text = re.sub(r"^\w+(?=[(\[{])", "", value.strip().replace('\\"', '"'))
-        entries = {"".join(name): number for *name, number in _ENTRY.findall(text)}
-        rest = _ENTRY.sub("", text) if entries else re.sub(r"\d", "", text)
-        if re.search(r"[^\s,;|()<>\[\]{}]", rest):
-            raise ValueError(value)
-        value = entries or ({} if text == "{}" else re.findall(r"\d+", text))
-    if isinstance(value, dict):
-        return dict(zip(map(str, value), _counts(value.values()), strict=True))
-    return _counts(value)
-
-
-def _counts(value: Any) -> list[int]:
-    counts = []
-    for entry in value:
-        if entry is None:
-            counts.append(0)
-        elif isinstance(entry, str) or (type(entry) is float and entry % 1 == 0):
-            counts.append(int(entry))
-        else:
-            counts.append(entry)
-    if not all(type(n) is int and -(2**63) <= n < 2**63 for n in counts):
-        raise ValueError(value)
-    return counts
 
 
 @dataclass

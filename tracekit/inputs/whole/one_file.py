@@ -51,6 +51,7 @@ from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_par
 from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, TemplateUse
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary import find_field
 
 if TYPE_CHECKING:
     from tracekit.inputs.open.reversed_text import ReversedText
@@ -201,7 +202,7 @@ def _read_with(file: Path, choice: Choice | None, progress: Progress | None) -> 
     head = head_of(file)
     is_parquet = head.startswith(MAGIC)
     if choice == NATIVE or (is_parquet and _is_native(file, choice)):
-        traces = [read_parquet(file, progress=progress)]
+        traces = [read_parquet(file, progress=progress, find_field=find_field)]
     elif is_parquet and not _maps_spans(choice):
         from tracekit.inputs.whole.table_file import read_rows
 

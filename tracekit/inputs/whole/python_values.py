@@ -22,7 +22,6 @@ from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.find.paths import find_files
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.parse.times.looks import COLUMNS
 from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice
 from tracekit.inputs.recognize.drafting import how_to_save
 from tracekit.inputs.recognize.near_traces import is_better, needs_draft
@@ -32,10 +31,11 @@ from tracekit.inputs.whole.one_file import read_file
 from tracekit.inputs.whole.runs import Inputs, read_run, read_runs, require_runs
 from tracekit.trace.building.assemble import validate_columns
 from tracekit.trace.building.steps import micro_operation
+from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.parquet import account_of_rows, from_table
-from tracekit.trace.schema import FIELD, Kind, Type
-from tracekit.trace.tables.arrow_types import as_column, schema_spelling
+from tracekit.trace.schema import FIELD, Kind
+from tracekit.trace.tables.arrow_types import as_column, schema_spelling, without_views
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, find_field
 
@@ -136,7 +136,7 @@ def _split_columns(source: Any) -> tuple[dict[str, Values], Any]:
     from tracekit.trace.tables.table_metadata import DECODED, own_entries
 
     if hasattr(source, "iloc"):
-        source = _with_times_of_index(source)
+        source = _with_columns_of_index(source)
         validate_columns([str(name) for name in source.columns], "table")
         columns = {str(name): _from_pandas(series) for name, series in source.items()}
         metadata = own_entries(source.attrs)
@@ -144,7 +144,7 @@ def _split_columns(source: Any) -> tuple[dict[str, Values], Any]:
             del metadata[DECODED]
             columns["value"] = _encode_values(source["value"])
     else:
-        table = pa.table(source)
+        table = without_views(pa.table(source))
         validate_columns(table.column_names, "table")
         columns = {name: table[name].combine_chunks() for name in table.column_names}
         metadata = table.schema.metadata
@@ -182,7 +182,7 @@ def _read_table(columns: dict[str, Values], metadata: Any, choices: Sequence[Cho
     if set(choices) <= {NATIVE} and events.keys() >= {"process", "kind"}:
         try:
             fields = {name: _as_field(name, values) for name, values in events.items()}
-            trace = from_table(pa.table(fields, metadata=metadata))
+            trace = from_table(pa.table(fields, metadata=metadata), find_field)
         except TracekitError as error:
             if not (metadata or choices) and needs_draft(error):
                 with suppress(TracekitError):  # The same table in a file would be drafted.
@@ -197,12 +197,12 @@ def _read_table(columns: dict[str, Values], metadata: Any, choices: Sequence[Cho
     return _read_own_columns(columns, choices)
 
 
-def _with_times_of_index(frame: Any) -> Any:
-    """Makes a column of the times that label a frame's rows."""
+def _with_columns_of_index(frame: Any) -> Any:
+    """Makes columns of the labels of a frame's rows, if they have a name or are times."""
     for level, name in enumerate(frame.index.names):
         labels = frame.index.get_level_values(level)
-        column = str(name or "timestamp")
-        if (labels.dtype.kind in "mM" or name in COLUMNS) and column not in frame.columns:
+        column = "timestamp" if name is None else str(name)
+        if (name is not None or labels.dtype.kind in "mM") and column not in frame.columns:
             frame = frame.assign(**{column: labels})
     return frame
 
@@ -303,33 +303,22 @@ def _from_pandas(series: Any) -> Values:
 
 
 def _as_field(name: str, values: Values) -> pa.Array:
-    """A column of events in the type that the schema gives it.
-
-    This is needed because pandas turns integers with gaps into floats.
-    """
-    field = find_field(name)
-    wanted = field.type if field else None
-    try:
-        if isinstance(values, list):
-            if name == "value" and not all(isinstance(value, str | None) for value in values):
-                values = [
-                    None if value is None else exact_json.dumps(plain(value)) for value in values
-                ]
-            elif name == "txn" and not all(isinstance(steps, str | None) for steps in values):
-                values = [
-                    None if steps is None else [*map(micro_operation, steps)] for steps in values
-                ]
-            values = pa.array(values)
-        if wanted in (Type.INT, Type.TEXT_OR_INT) and pa.types.is_floating(values.type):
-            return values.cast(pa.int64())
-        if wanted is Type.NUMBER and pa.types.is_floating(values.type):
-            with suppress(pa.ArrowInvalid):
-                return values.cast(pa.int64())
-        if wanted is Type.TEXT and pa.types.is_integer(values.type):
-            return values.cast(pa.string())
+    """Converts a column of events from Python objects to Arrow."""
+    if not isinstance(values, list):
         return values
+    try:
+        if all(isinstance(value, str | None) for value in values):
+            return pa.array(values)
+        if name == "value":
+            values = [None if value is None else exact_json.dumps(plain(value)) for value in values]
+        elif name == "txn":
+            values = [None if steps is None else [*map(micro_operation, steps)] for steps in values]
+        elif name in VECTORS:
+            return _as_array(values)
+        return pa.array(values)
     except (pa.ArrowException, TypeError, OverflowError) as error:
-        want = str(wanted or "values of one type")
+        field = find_field(name)
+        want = str(field.type) if field else "values of one type"
         raise TracekitError(
             "TK104", f"column {name} has the wrong type", found=str(error), want=want
         ) from None

@@ -11,10 +11,13 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, union
+from tracekit.base.arrays import Bool, order_by, union
 from tracekit.base.threads import parallel_map, slices
-from tracekit.errors import TracekitError
+from tracekit.base.words import clean, shorten
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.kernels.engine import kernels
+from tracekit.trace.building.cell_types import FindField, with_field_types, with_listed_clocks
+from tracekit.trace.building.components import describe_components
 from tracekit.trace.building.steps import parse_steps
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
@@ -34,6 +37,12 @@ UNKNOWN_KIND = f"the row has no known kind ({', '.join(KINDS)})"
 NO_SEQ = "the row has no sequence number (seq)"
 ROW_REASONS = (NO_PROCESS, UNKNOWN_KIND, NO_SEQ)
 """Why `assemble` skips a whole row."""
+CORE = ("process", "seq", "kind")
+COMMON_NAMES = ("op", "txn")
+"""The fields whose names other programs use for the function and the id of a transaction."""
+
+NameComponents = Callable[[Trace, ListColumn], list[str]]
+"""Returns the process of each component, given the events and their clocks, or nothing."""
 
 
 def assemble(
@@ -47,6 +56,8 @@ def assemble(
     path: str | None = None,
     inferred: tuple[str, ...] = (),
     unsigned: Collection[str] = (),
+    find_field: FindField | None = None,
+    name_components: NameComponents | None = None,
 ) -> Trace:
     """Validates the columns against the schema and builds the trace. O(n).
 
@@ -55,10 +66,13 @@ def assemble(
     columns: under the schema's names, all of the same length. `process` and `kind` are required.
     at: the location to name in errors.
     processes: the declared order of vector components. If empty, processes are in order of
-        appearance, and there can be no vector clocks.
+        appearance.
     set_aside: what the caller has already skipped.
     unsigned: the columns that were unsigned in the file, where a negative value here was 2^63 or
         more.
+    find_field: given for a table that another tool may have saved. Its cells then get the types of
+        their fields, as far as they can.
+    name_components: names the components of vector clocks if `processes` is empty.
 
     Raises
     ------
@@ -66,19 +80,16 @@ def assemble(
         TK106 if nothing names the components of vector clocks, TK117 if there are too many
         processes.
     """
+    processes = list(processes)
+    twice_named: list[SetAside] = []
+    if find_field:
+        columns = with_field_types(columns, find_field)
+        columns = with_listed_clocks(columns, processes, twice_named, at)
     columns = _with_steps(columns)
     _require(columns, at)
-    if "vclock" in columns and not processes:
-        raise TracekitError(
-            "TK106",
-            "vector clocks are recorded, but their components are not named",
-            at=at,
-            want=(
-                "metadata tracekit.processes, a JSON list of process names in the order of the "
-                "components"
-            ),
-            help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
-        )
+    if not processes and not _empty_or_absent(columns.get("vclock")):
+        processes = _find_components(columns, at, name_components)
+        inferred += (describe_components(processes),)
 
     log = _SkipLog(columns, path or at)
     process_column = _text(columns["process"])
@@ -104,7 +115,7 @@ def assemble(
     table = np.array([place.get(name, -1) for name in names] + [-1], np.int32)
     same = np.array_equal(table[:-1], np.arange(len(names)))
     process = process_column.array if same else table[process_column.array]
-    rest = {k: v for k, v in columns.items() if k not in ("process", "kind", "seq")}
+    rest = {k: v for k, v in columns.items() if k not in CORE}
     rest.update(_drop_invalid_clocks(rest, components, log))
     rest.update(_drop_out_of_range(rest, unsigned, log))
     good = None
@@ -123,13 +134,62 @@ def assemble(
         kind=kind,
         columns=rest,
         run=run or Run(),
-        set_aside=(set_aside or SetAsides()) + log.result(),
+        set_aside=(set_aside or SetAsides()) + SetAsides.of(twice_named) + log.result(),
         complete=complete,
         path=path,
         inferred=inferred,
         kept=good,
         numbered=isinstance(seq, Column),
     )
+
+
+def _find_components(
+    columns: Mapping[str, AnyColumn], at: str, name_components: NameComponents | None
+) -> list[str]:
+    """Raises TracekitError TK106 unless the clocks show them."""
+    clocks = columns["vclock"]
+    assert isinstance(clocks, ListColumn), "the type has been checked"
+    events = _bare_events(columns, at)
+    clocks = clocks if events.kept is None else clocks.take(events.kept)
+    if name_components and (names := name_components(events, clocks)):
+        return names
+    if name_components:
+        cause = "the clocks do not show which process raises which component"
+    else:
+        cause = "a run that is read in parts, or as it grows, must declare them"
+    raise TracekitError(
+        "TK106",
+        "vector clocks are recorded as lists, but their components are not named",
+        at=at,
+        found=cause,
+        want="tracekit.processes in the metadata, a list of the components' processes in order",
+        help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
+        kind=_kind_of_error(events),
+    )
+
+
+def _bare_events(columns: Mapping[str, AnyColumn], at: str) -> Trace:
+    """Returns the events without their fields."""
+    return assemble({name: columns[name] for name in CORE if name in columns}, at=at)
+
+
+def has_own_events(trace: Trace) -> bool:
+    """Whether a table has only our kinds, and its `seq` numbers the events of each process.
+
+    Another program's `seq` may number the messages instead.
+    """
+    if not trace.numbered or UNKNOWN_KIND in trace.set_aside.counts:
+        return False
+    order = order_by(trace.process)
+    is_same_process = np.diff(trace.process[order]) == 0
+    if (np.diff(trace.seq[order])[is_same_process] > 0).all():
+        return True
+    order = order_by(trace.process, trace.seq)
+    return bool((np.diff(trace.seq[order])[is_same_process] == 1).all())
+
+
+def _kind_of_error(events: Trace) -> ErrorKind | None:
+    return ErrorKind.OWN_SCHEMA if has_own_events(events) else None
 
 
 def advances(process: NDArray[np.int32], begin: NDArray[np.int64], end: NDArray[np.int64]) -> bool:
@@ -213,16 +273,22 @@ def _require(columns: Mapping[str, AnyColumn], at: str) -> None:
             want=f"columns {', '.join(REQUIRED)}; the others are optional",
             help="tracekit explain trace-format describes the columns",
         )
-    for name, column in columns.items():
-        field = FIELD.get(name)
-        if field and not _FITS[field.type](column):
-            raise TracekitError(
-                "TK104",
-                f"column {name} has the wrong type",
-                at=at,
-                found=describe(column),
-                want=str(field.type),
-            )
+    wrong = [
+        name for name in FIELD if name in columns and not fits(columns[name], FIELD[name].type)
+    ]
+    if wrong:
+        is_ours = set(wrong).isdisjoint((*CORE, *COMMON_NAMES))
+        column = columns[wrong[0]]
+        example = column.at(int(column.filled.argmax()))
+        raise TracekitError(
+            "TK104",
+            f"column {wrong[0]} has the wrong type",
+            at=at,
+            found=f"{describe(column)}, such as {clean(shorten(str(example), 60))}",
+            want=str(FIELD[wrong[0]].type),
+            help="convert the column, or rename it if it means something else",
+            kind=_kind_of_error(_bare_events(columns, at)) if is_ours else None,
+        )
 
 
 def limit_columns(columns: int, at: str) -> None:
@@ -274,6 +340,10 @@ def _empty(column: AnyColumn) -> bool:
     It then fits any type, since writers often do not know an empty column's.
     """
     return not column.filled.any()
+
+
+def _empty_or_absent(column: AnyColumn | None) -> bool:
+    return column is None or _empty(column)
 
 
 def _is_int(column: AnyColumn) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from functools import partial
 from typing import Any, cast
 
@@ -21,6 +22,7 @@ STEP = pa.struct(
 )
 STEPS = pa.list_(STEP)
 
+PRINTED = ("[{'", "[['", "[('")
 BULK_FROM = 300
 """From this many distinct lists on, they are parsed in bulk."""
 INTEGER = r"0|-?[1-9]\d{0,30}"
@@ -147,11 +149,23 @@ def _respell(members: pa.Array, plain: str, spell: Callable[[Any], str | None]) 
 
 def _parse(text: str) -> list[dict[str, Any]] | None:
     try:
-        steps = exact_json.loads(text)
+        steps = parse_printed_steps(text) if text.startswith(PRINTED) else exact_json.loads(text)
         _json(steps).encode()  # a column cannot hold half of a surrogate pair
     except (ValueError, RecursionError):
         return None
     return [_step(step) for step in steps] if isinstance(steps, list) else None
+
+
+def parse_printed_steps(text: str) -> list[Any]:
+    """Parses micro-operations as pandas or DuckDB print them. Raises ValueError."""
+    from tracekit.trace.building.printed import as_scalar_or_string, parse_printed
+
+    steps = list(parse_printed(text, as_scalar_or_string))
+    for step in steps:
+        if isinstance(step, dict) and isinstance(step.get("value"), str):
+            with suppress(ValueError):  # In the column `txn`, it is JSON.
+                step["value"] = exact_json.loads(step["value"])
+    return steps
 
 
 def _step(step: Any) -> dict[str, Any]:

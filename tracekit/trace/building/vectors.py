@@ -10,6 +10,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, unique
+from tracekit.base.exact_json import EXACT
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import ShortageError, can_allocate, too_large
 from tracekit.base.words import count
@@ -209,10 +210,14 @@ class NamedClocks:
 def _numbers(array: pa.Array) -> Int64:
     """Converts to int64, with 0 for nulls.
 
-    Values of 2^63 and above become negative, and so invalid.
+    Fractions, and values of 2^63 and above, become negative, and so invalid.
     """
     filled = (array.cast(pa.int64()) if pa.types.is_null(array.type) else array).fill_null(0)
-    return numbers_of(filled).astype(np.int64)
+    numbers = numbers_of(filled)
+    if numbers.dtype.kind == "f":  # pandas' integers with gaps
+        is_count = (numbers == np.floor(numbers)) & (np.abs(numbers) < EXACT)
+        numbers = np.where(is_count, numbers, -1)
+    return numbers.astype(np.int64)
 
 
 def own_components(trace: Trace) -> Int64:

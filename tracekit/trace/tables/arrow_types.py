@@ -13,7 +13,7 @@ import pyarrow as pa
 from tracekit.base.arrays import concat
 from tracekit.base.spelling import letters_of
 from tracekit.trace.columns import AnyColumn, from_arrow, is_list, is_text, supported
-from tracekit.trace.schema import FIELD, REQUIRED, Type
+from tracekit.trace.schema import FIELD, REQUIRED
 
 UUID_BYTES = 16
 INSTANTS = ("time_ns", "true_time_ns")
@@ -47,6 +47,15 @@ def as_field(name: str, array: pa.Array) -> pa.Array:
     return array
 
 
+def without_views(table: pa.Table) -> pa.Table:
+    """Converts the strings that polars hands over as views, for which Arrow lacks most functions."""
+    for position, field in enumerate(table.schema):
+        if "_view" in str(field.type):
+            chunks = [plain(chunk) for chunk in table[position].chunks or [pa.nulls(0)]]
+            table = table.set_column(position, field.name, pa.chunked_array(chunks))
+    return table
+
+
 def as_column(array: pa.Array) -> AnyColumn:
     """Converts an array of any type to a column."""
     array = plain(array)
@@ -64,27 +73,14 @@ def as_strings(array: pa.Array) -> pa.Array:
 
 def _wanted(name: str, kind: pa.DataType) -> pa.DataType | None:
     types = pa.types
-    field = FIELD.get(name)
-    if field is None:
-        return None
     if (
         name in INSTANTS
         and (types.is_timestamp(kind) or types.is_duration(kind))
         and kind.unit != "ns"
     ):
         return pa.timestamp("ns", kind.tz) if types.is_timestamp(kind) else pa.duration("ns")
-    if field.type is Type.TEXT and name != "kind" and types.is_integer(kind):
-        return pa.string()
     if name == "value" and (types.is_floating(kind) or types.is_boolean(kind)):
         return pa.string()
-
-    # pandas' integers with gaps
-    if field.type in (Type.INT, Type.TEXT_OR_INT) and types.is_floating(kind):
-        return pa.int64()
-
-    # as JavaScript writes 64-bit integers
-    if name in INSTANTS and is_text(kind) and not types.is_null(kind):
-        return pa.int64()
     return None
 
 
@@ -122,7 +118,7 @@ def plain(array: pa.Array) -> pa.Array:
     if hasattr(kind, "storage_type"):
         return plain(array.storage)
     if types.is_dictionary(kind):
-        return plain(array.dictionary_decode())
+        return plain(array.dictionary).take(array.indices)
     if types.is_nested(kind):
         return _plain_members(pa.concat_arrays([array]))
     if types.is_decimal(kind):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -15,6 +16,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.errors import TracekitError
+from tracekit.trace.building.cell_types import as_integers
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import NEMESIS
@@ -27,7 +29,6 @@ INTEGERS = "tracekit.integers"
 DECODED = "tracekit.decoded"
 """The entry of `attrs` that says that `value` holds the values themselves, and not their JSON."""
 MAX_DIGITS = 18
-MAX_EXACT_FLOAT = 1 << 53
 
 
 def with_pandas_attrs(table: pa.Table, declared: Mapping[str, str]) -> pa.Table:
@@ -45,12 +46,9 @@ def restore_integers(
     restored: dict[str, AnyColumn] = {}
     for name in map(str, _parse(declared.get(INTEGERS), list)):
         column = columns.get(name)
-        if not isinstance(column, Column) or column.dtype != np.float64:
-            continue
-        floats = np.where(column.filled, column.array, 0)
-        is_exact = (np.abs(floats) < MAX_EXACT_FLOAT) & (floats == np.floor(floats))
-        if is_exact.all():
-            restored[name] = Column(floats.astype(np.int64), column.mask)
+        if isinstance(column, Column) and column.dtype == np.float64:
+            with suppress(ValueError):
+                restored[name] = as_integers(column)
     return restored
 
 
@@ -63,6 +61,19 @@ def restore_quotes(
         return {}
     quoted = [json.dumps(text, ensure_ascii=False) for text in value.texts.to_pylist()]
     return {"value": value.replace(texts=pa.array(quoted, pa.string()))}
+
+
+def range_indexes(schema: pa.Schema) -> dict[str, range]:
+    """Returns the named index of a frame if its numbers are evenly spaced.
+
+    pandas then saves only their range, and no column.
+    """
+    saved = _parse((schema.metadata or {}).get(b"pandas", b"").decode("utf-8", "replace"), dict)
+    with suppress(KeyError, TypeError, ValueError):
+        (index,) = saved["index_columns"]
+        if isinstance(index["name"], str) and index["name"] not in schema.names:
+            return {index["name"]: range(index["start"], index["stop"], index["step"])}
+    return {}
 
 
 def declarations_in(schema: pa.Schema) -> dict[str, str]:

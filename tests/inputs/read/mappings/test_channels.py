@@ -7,9 +7,9 @@ import json
 import pytest
 
 import tracekit
-from tracekit.inputs.parse.vector_clocks import parse_clock
 from tracekit.inputs.read.mappings.events.channels import channel_contents
 from tracekit.inputs.read.mappings.reader import read_mapped
+from tracekit.trace.building.printed import parse_clock
 
 EVENT = '[event]\nprocess = "p"\nkind = "k"\npeer = { column = "peer", optional = true }\n'
 

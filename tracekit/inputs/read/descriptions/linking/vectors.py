@@ -15,7 +15,7 @@ from tracekit.base.arrays import Bool, Int64, order_by, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.vector_clocks import narrow_to_32_bits, parse_clock
+from tracekit.inputs.parse.vector_clocks import narrow_to_32_bits
 from tracekit.inputs.read.descriptions.linking.names import (
     in_natural_order,
     number_of,
@@ -23,6 +23,7 @@ from tracekit.inputs.read.descriptions.linking.names import (
     resolve_names,
 )
 from tracekit.trace.building.assemble import file_order
+from tracekit.trace.building.printed import parse_clock
 from tracekit.trace.building.vectors import VECTORS, Entries, as_matrix
 from tracekit.trace.columns import Column, ListColumn, from_arrow, matching
 from tracekit.trace.schema import Kind

@@ -12,7 +12,6 @@ from itertools import product
 from typing import NamedTuple
 
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.parse.vector_clocks import parse_clock
 from tracekit.inputs.read.accounts.naming import SPELLED_OUT
 from tracekit.inputs.read.drafts.guesses import KINDS, has_word, is_named, meaning, words
 from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Strings, inline
@@ -26,6 +25,7 @@ from tracekit.inputs.read.drafts.subjects.parties import (
     Parties,
 )
 from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.trace.building.printed import parse_clock
 from tracekit.trace.columns import matching
 
 Stamps = Sequence[list[int] | dict[str, int] | None]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from itertools import chain, count
 from typing import Any, NamedTuple
 
@@ -13,7 +14,6 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import concat
 from tracekit.base.threads import parallel_map
-from tracekit.errors import TracekitError
 from tracekit.inputs.parse.json.cells import Cells
 from tracekit.inputs.parse.json.columns import narrow
 from tracekit.inputs.parse.numbers import parse_integer
@@ -21,6 +21,7 @@ from tracekit.inputs.parse.vector_clocks import narrow_to_32_bits, read_usual_cl
 from tracekit.inputs.read.formats.native.json_values import ARROW
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.json.json_values import INTEGER, LIST, OBJECT
+from tracekit.trace.building.printed import pairs_as_map, parse_printed
 from tracekit.trace.building.vectors import MAX_ENTRIES, Entries, require_room
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
 from tracekit.trace.schema import MAX_TIMESTAMP, NEMESIS
@@ -54,7 +55,9 @@ def build_columns(
     for one in clocks.values():
         components = one.components(components, process)
     columns = {name: one.column(components, at) for name, one in clocks.items()}
-    return components, columns if components else {}
+    return components, {
+        name: one for name, one in columns.items() if components or one.filled.any()
+    }
 
 
 class Clocks:
@@ -173,21 +176,9 @@ class Clocks:
 
         Raises
         ------
-        TracekitError: TK106 if clocks are lists and nothing names their components, TK207 if there
-            are too many entries.
+        TracekitError: TK207 if there are too many entries.
         """
         lists = [batch for batch in self.batches if not isinstance(batch, _Maps)]
-        if not components and any(batch.null_count < len(batch) for batch in lists):
-            raise TracekitError(
-                "TK106",
-                "vector clocks are recorded as lists, but their components are not named",
-                at=at,
-                want=(
-                    "a first line with tracekit.processes, a list of process names in the order of "
-                    "the components"
-                ),
-                help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
-            )
         if len(lists) == len(self.batches):
             reader = ColumnReader(
                 LISTS, self.count, sum(len(batch.values) for batch in lists), narrow=True
@@ -264,9 +255,16 @@ def _narrow(lists: ListColumn) -> tuple[NDArray[Any], NDArray[Any]]:
 
 
 def _with_integers(clock: Any) -> Any:
-    """Parses entries such as ``"3"`` and ``3.0``. One that is not an integer becomes None."""
-    if isinstance(clock, dict):
-        return {name: parse_integer(entry) for name, entry in clock.items()}
+    """Parses a clock that another tool has saved, with entries such as ``"3"`` and ``3.0``.
+
+    One that is not an integer becomes None.
+    """
+    if isinstance(clock, str):
+        with suppress(ValueError):
+            clock = parse_printed(clock)
+    clock = pairs_as_map(clock)
+    if isinstance(clock, dict):  # A struct has a null for each process that it has not heard of.
+        return {name: parse_integer(entry) for name, entry in clock.items() if entry is not None}
     return list(map(parse_integer, clock)) if isinstance(clock, list) else clock
 
 

@@ -31,6 +31,7 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
@@ -54,6 +55,7 @@ from tracekit.inputs.parse.numbers import (
     without_separators,
 )
 from tracekit.kernels.json.json_values import BIG, BOOL, FLOAT, INTEGER, LIST, OBJECT, STRING
+from tracekit.trace.building.printed import as_scalar, parse_printed
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, numbers_of
 from tracekit.trace.schema import Type
 
@@ -470,6 +472,11 @@ def _types_of(values: Iterable[Any]) -> set[type]:
 
 def _convert(value: Any, want: str, is_time: bool = False) -> Any:
     """Converts a value to the type, or returns None if it has another type."""
+    if isinstance(value, str) and want.startswith("list<"):
+        with suppress(ValueError):
+            value = parse_printed(value, str if want == Type.TEXTS else as_scalar)
+    if isinstance(value, float) and want == "string":  # pandas' integers with gaps
+        value = exact_json.whole(value)
     kind = type(value)
     if want.startswith("list<"):
         fitted = [_convert(v, want[5:-1]) for v in value] if kind is list else [None]

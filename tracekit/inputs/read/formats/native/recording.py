@@ -9,6 +9,7 @@ before it is missing.
 
 from __future__ import annotations
 
+import json
 import re
 from bisect import bisect_right
 from codecs import BOM_UTF8
@@ -61,8 +62,10 @@ from tracekit.inputs.read.formats.native.json_values import (
     quote,
 )
 from tracekit.inputs.read.formats.native.log_metadata import Metadata, NativeLog
+from tracekit.inputs.read.formats.native.quoted_values import UNQUOTED, unquote_values
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.trace.building.assemble import assemble
+from tracekit.trace.building.components import name_without_doubt
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
@@ -86,6 +89,8 @@ DOCUMENT = re.compile(rb'\s*(?:\[\s*\{\s*"|\{\s*\n\s*"|\x1e\{)')
 """Matches the start of JSON that is not one object per line: an array, indented objects, or RFC
 7464's records."""
 
+ARRAY = re.compile(rb"\s*\[\s*(?=\{)")
+
 NOT_JSON = "the line is not a JSON object"
 
 TYPES: dict[str, Want] = {"value": JSON, "key": KEY, "txn": TRANSACTION}
@@ -100,13 +105,20 @@ Converted = dict[str, tuple[Want, Any]]
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the first JSON object is a header or an event of the schema."""
+    if array := ARRAY.match(head):
+        with suppress(ValueError, RecursionError):
+            first, _ = json.JSONDecoder().raw_decode(head[array.end() :].decode("utf-8", "replace"))
+            return "seq" in first and _is_event(first)
     for line in first_lines(head, 20):
         row = parse_object(line)
         if row is not None:
-            return is_header(row) or (
-                isinstance(row.get("process"), str) and str(row.get("kind")).lower() in KINDS
-            )
+            return is_header(row) or _is_event(row)
     return False
+
+
+def _is_event(row: dict[str, Any]) -> bool:
+    has_process = isinstance(row.get("process"), (str | int) if "seq" in row else str)
+    return has_process and str(row.get("kind")).lower() in KINDS
 
 
 def read(path: Path) -> list[Trace]:
@@ -160,6 +172,7 @@ class _FileReader:
         self.path = path
         self.text, self.rejects = _open(path, scope)
         self.memory = scope.memory
+        self.is_whole = not scope.is_chunked
         self.metadata = Metadata(str(path), self.rejects)
         self.count = 0
         self.lines: list[Int64] = []  # For each batch, the lines of its events,
@@ -368,6 +381,12 @@ class _FileReader:
         }
         processes, vectors = build_columns(clocks, metadata.processes, columns["process"], at)
         columns |= vectors
+        inferred = metadata.inferred
+        # Only a copy of a table has clocks that are lists, and no header that names them.
+        is_copy = "vclock" in vectors and not processes and not metadata.sections
+        if is_copy and (unquoted := unquote_values(columns)):
+            columns |= unquoted
+            inferred += (UNQUOTED,)
         if "value" in columns and "value" not in metadata.columns:
             columns |= value_columns(columns["value"])
         if metadata.typed:
@@ -386,7 +405,9 @@ class _FileReader:
             run=metadata.run,
             path=at,
             complete=metadata.complete,
-            inferred=metadata.inferred,
+            inferred=inferred,
+            find_field=find_field,
+            name_components=name_without_doubt if self.is_whole else None,
         )
         trace = self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=lines)
         if metadata.typed:

@@ -5,7 +5,6 @@ An empty cell without quotes is absent. Vector clocks, lists and transactions ar
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from functools import partial
 from itertools import takewhile
@@ -61,8 +60,20 @@ from tracekit.inputs.read.tables.csv_rows import (
 )
 from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.trace.building.assemble import assemble, validate_columns
+from tracekit.trace.building.cell_types import with_printed_ids
+from tracekit.trace.building.components import name_without_doubt
+from tracekit.trace.building.printed import parse_plain_clocks, parse_printed
+from tracekit.trace.building.steps import parse_printed_steps
 from tracekit.trace.building.vectors import VECTORS
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, matching, numbers_of
+from tracekit.trace.columns import (
+    AnyColumn,
+    Column,
+    ListColumn,
+    from_arrow,
+    is_list,
+    matching,
+    numbers_of,
+)
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, REQUIRED, Type
 from tracekit.trace.tables.arrow_types import schema_spelling
 from tracekit.trace.tables.row_order import in_written_order
@@ -80,8 +91,6 @@ from tracekit.trace.values.long_integers import digit_columns, may_be_rounded
 from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-csv"
-PRINTED_ITEM = r"""-?\d+|'[^'"\\]*'"""
-PRINTED_VECTOR = r'"?\[ *\d+ +\d'
 EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
 OWN_COLUMNS = (CSV_ESCAPED, CSV_METADATA, OUTCOME_WORD, SAME_LINE)
 MAX_HEADER = 1 << 20
@@ -173,9 +182,6 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     problems = {name: list[tuple[int, str]]() for name in _column_names(header)}
     fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
     lines = _read_rows(text, header, fields, rejects)
-    for name in VECTORS:  # With the frame's `attrs`, pandas has lost the names of their components.
-        if any(re.match(PRINTED_VECTOR, text) for _, text in problems.get(name, ())[:1]):
-            del fields[name]
     metadata = Metadata(str(path), rejects)
     clocks = {
         name: field for name in VECTORS if isinstance(field := fields.pop(name, None), Clocks)
@@ -185,6 +191,7 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
     columns = {name: column for of_field in built for name, column in of_field.items()}
     columns.pop(CSV_ESCAPED, None)
+    columns = with_printed_ids(columns, find_field)
     pieces = [columns.pop(name) for name in takewhile(columns.__contains__, csv_metadata_columns())]
     if pieces:
         _read_metadata(cast(list[Column], pieces), lines, metadata)
@@ -197,7 +204,14 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     if not has_own_lines:
         columns |= {"source": constant(path.name, len(lines)), "line": Column(lines)}
     trace = assemble(
-        columns, at=str(path), path=str(path), processes=processes, run=metadata.run, complete=False
+        columns,
+        at=str(path),
+        path=str(path),
+        processes=processes,
+        run=metadata.run,
+        complete=False,
+        find_field=find_field,
+        name_components=None if scope.is_chunked else name_without_doubt,
     )
     trace = rejects.close(trace, Clues(by_words=True), rows=lines)
     return NativeLog(trace, metadata, lines, has_own_lines, is_closed=False)
@@ -323,6 +337,9 @@ def _convert(field: Field, cells: pa.Array, size: int) -> Any:
     values = (
         Cells.in_strings(cells, size // BYTES_PER_STEP) if size >= json_cells.BULK_FROM else None
     )
+    if values is None and isinstance(field, Clocks) and matching(cells[:1000], r"^\[").any():
+        clocks = parse_plain_clocks(cells)
+        return clocks if clocks is not None and is_list(clocks.type) else None
     return None if values is None else field.convert(values)
 
 
@@ -331,17 +348,26 @@ def _add(field: Field, cells: pa.Array, batch: Any) -> None:
     if batch is not None:
         field.extend(batch)
         return
-    if isinstance(field, Values):
-        cells = _with_json_lists(cells)
-    field.add(_parse_cells(cells, lambda row, text: field.bad(field.count + row, text)))
+    parsed = []
+    needs_care = matching(cells, json_cells.NOT_FOR_ORJSON).tolist()
+    for row, text in enumerate(cells.to_pylist()):
+        try:
+            parsed.append(_parse_cell(field, text, needs_care[row]) if text else None)
+        except (ValueError, RecursionError):
+            parsed.append(None)
+            field.bad(field.count + row, text)
+    field.add(parsed)
 
 
-def _with_json_lists(cells: pa.Array) -> pa.Array:
-    """Rewrites lists as pandas prints them, such as ``[1 2]`` or ``['n1' 'n2']``."""
-    items = pc.replace_substring_regex(cells, rf"({PRINTED_ITEM})\s*", r"\1,")
-    as_json = pc.replace_substring_regex(pc.replace_substring(items, "'", '"'), r",\]$", "]")
-    is_printed = pc.match_substring_regex(cells, rf"^\[(?:\s*(?:{PRINTED_ITEM}))+\]$")
-    return pc.if_else(is_printed, as_json, cells)
+def _parse_cell(field: Field, text: str, needs_care: bool) -> Any:
+    """Parses JSON, or a list or a map as another tool prints it. Raises ValueError."""
+    if isinstance(field, Values) and field.want == Type.TEXTS and text != "null":
+        return parse_printed(text, str)
+    try:
+        value = orjson.loads(_WORDS.get(text, text))
+    except ValueError:
+        return parse_printed_steps(text) if isinstance(field, Objects) else parse_printed(text)
+    return exact_json.loads(text) if needs_care else value
 
 
 def _add_numbers(field: Values, cells: pa.Array, notation: Notation | None) -> None:
@@ -403,7 +429,7 @@ def _infer_column(cells: pa.Array, only_integers: bool, size: int) -> AnyColumn 
                 return from_arrow(cells.cast(kind))
             except pa.ArrowException:
                 continue  # a number does not fit in 64 bits
-    if not only_integers and _all_match(cells, r"^\[.*\]$"):
+    if not only_integers and _all_match(cells, r"(?s)^\[.*\]$"):
         wrong: list[int] = []
         values = Values(None, lambda row, value: wrong.append(row))
         _add(values, cells, _convert(values, cells, size))
@@ -416,20 +442,6 @@ def _all_match(cells: pa.Array, expression: str) -> bool:
     return all(
         pc.all(pc.match_substring_regex(some, expression)).as_py() for some in (cells[:1], cells)
     )
-
-
-def _parse_cells(cells: pa.Array, bad: Bad) -> list[Any]:
-    """Parses cells as JSON. Empty cells give None."""
-    parsed: list[Any] = []
-    needs_care = matching(cells, json_cells.NOT_FOR_ORJSON).tolist()
-    for row, text in enumerate(cells.to_pylist()):
-        try:
-            value = orjson.loads(_WORDS.get(text, text) or "null")
-            parsed.append(exact_json.loads(text) if needs_care[row] and text else value)
-        except (ValueError, RecursionError):
-            parsed.append(None)
-            bad(row, text)
-    return parsed
 
 
 _WORDS = {"TRUE": "true", "True": "true", "FALSE": "false", "False": "false"}

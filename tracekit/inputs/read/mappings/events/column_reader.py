@@ -24,7 +24,6 @@ from tracekit.inputs.parse.numbers import (
 )
 from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, resolution, zones_of
 from tracekit.inputs.parse.values import Values, are_int64, label, parse
-from tracekit.inputs.parse.vector_clocks import parse_clock
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally
 from tracekit.inputs.read.chunk_scope import ChunkScope
@@ -41,6 +40,7 @@ from tracekit.inputs.read.mappings.events.timing import (
 )
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
+from tracekit.trace.building.printed import parse_clock
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, Type
