@@ -41,7 +41,8 @@ class Values:
     ----------
     codes: shape (n,): an index into `distinct`, or -1 if the row has no value.
     distinct: an Arrow array if the values are all strings, all integers, or all numbers that fit a
-        float64. Otherwise a list. It never contains None.
+        float64. Otherwise a list. It never contains None. The lists and maps that a mapping reads
+        as such may be an Arrow array too.
     unique: whether `distinct` is known to have no duplicates.
     """
 
@@ -91,6 +92,11 @@ class Values:
             encoded = numbers.dictionary_encode()
             return cls(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
         return cls(_count_present(numbers), numbers.drop_null())
+
+    @classmethod
+    def of_lists(cls, lists: pa.Array) -> Values:
+        """Builds a column of Arrow's lists or maps. Equal ones get different codes."""
+        return cls(_count_present(lists), lists.drop_null())
 
     @classmethod
     def of_json(
@@ -166,6 +172,8 @@ class Values:
             return self.distinct
         array = spell_instants(self.distinct) if self.are_instants else self.distinct
         items: list[Any] = array.to_pylist()
+        if pa.types.is_map(array.type):
+            return list(map(dict, items))
         return list(map(whole, items)) if pa.types.is_floating(self.distinct.type) else items
 
     @cached_property

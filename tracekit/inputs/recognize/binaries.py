@@ -7,7 +7,8 @@ from pathlib import Path
 
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.compression import compression_of
-from tracekit.inputs.open.text import is_binary
+from tracekit.inputs.open.text import is_binary, read_text
+from tracekit.inputs.parse.json.records import parse_object
 
 TAR = rb"(?s).{257}ustar[\0 ]"
 ZIP = rb"PK(?:\x03\x04|\x05\x06)"
@@ -31,6 +32,7 @@ BINARIES = (
     (rb"%PDF-|\x89PNG|\xff\xd8\xff|\{\\rtf", "an image or a document", "save the log as plain text"),
 )  # fmt: skip
 """Each kind's first bytes, what it is, and what to do with it."""
+BY_COLUMNS = rb'\s*\{\s*(?:"[^"]*":\s*\{\s*"\d+":|"\d+":\s*\{|"columns":\s*\[\s*")'
 FRESSIAN = (
     "a history in Fressian",
     "name history.edn, which Jepsen writes to the same folder; or print the history as EDN",
@@ -63,6 +65,25 @@ def refuse_container(path: Path, head: bytes) -> None:
         raise TracekitError(
             "TK201", "the file is compressed twice", at=str(path), help="decompress it once"
         )
+    if re.match(BY_COLUMNS, head) and _is_table_by_columns(path):
+        raise TracekitError(
+            "TK201",
+            "the table is one JSON object, and not an object for each row",
+            at=str(path),
+            help='save the frame with to_json(path, orient="records"), or with to_parquet(path)',
+            kind=ErrorKind.FOREIGN_BINARY,
+        )
+
+
+def _is_table_by_columns(path: Path) -> bool:
+    """Whether a file is a frame in pandas' default layout, or in those named index and split."""
+    table = parse_object(read_text(path))
+    if table is None or len(table) < 2:
+        return False
+    if table.keys() >= {"columns", "data"}:
+        return True
+    first, *others = table.values()
+    return all(isinstance(one, dict) and one.keys() == first.keys() for one in others)
 
 
 def refuse_known_binary(path: Path, head: bytes) -> None:

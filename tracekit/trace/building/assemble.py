@@ -89,7 +89,7 @@ def assemble(
     _require(columns, at)
     if not processes and not _empty_or_absent(columns.get("vclock")):
         processes = _find_components(columns, at, name_components)
-        inferred += (describe_components(processes),)
+        inferred += (describe_components(processes),) if find_field else ()
 
     log = _SkipLog(columns, path or at)
     process_column = _text(columns["process"])

@@ -188,11 +188,16 @@ def parse_clock(value: Any) -> Clock:
 
 
 def _counts(value: Any) -> list[int]:
+    counts = list(value)
+    if set(map(type, counts)) == {int} and min(counts) >= 0 and max(counts) < 2**63:
+        return counts
     counts = []
     for entry in value:
         if entry is None:
             counts.append(0)
-        elif isinstance(entry, str) or (type(entry) is float and entry % 1 == 0):
+        elif isinstance(entry, str):
+            counts.append(int(entry.removesuffix(".0")))
+        elif isinstance(entry, float) and entry % 1 == 0:
             counts.append(int(entry))
         else:
             counts.append(entry)

@@ -589,7 +589,7 @@ def _parse_layout(written: Sequence[str]) -> Layout:
 
 def _header(lines: Sequence[str]) -> list[str]:
     """Returns the column names if the first line has some and most others have as many cells."""
-    if re.search(r"\d\d", lines[0]):
+    if re.search(r"(?<![A-Za-z_\d])\d\d", lines[0]):  # It is a number, unlike crc32 or p99_ms.
         return []
     delimiter = max(DELIMITERS, key=lines[0].count)
     rows = list(csv.reader(lines, delimiter=delimiter, skipinitialspace=True))
@@ -601,9 +601,9 @@ def _header(lines: Sequence[str]) -> list[str]:
     if not all(re.fullmatch(r"[A-Za-z_@#][\w @.()/-]*", name) for name in names):
         return []
 
-    sentences = {re.sub(r"\d", "0", name) for name in names if " " in name}
+    like_cells = {re.sub(r"\d+", "0", name) for name in names if re.search(r" |\d\d", name)}
     below = {re.sub(r"\d+", "0", cell.strip()) for row in rows if row != header for cell in row}
-    if not sentences.isdisjoint(below):  # the first line is a row like the others
+    if not like_cells.isdisjoint(below):  # the first line is a row like the others
         return []
 
     equally_wide = sum(len(row) == len(header) for row in rows)

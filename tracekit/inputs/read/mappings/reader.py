@@ -31,18 +31,19 @@ from tracekit.inputs.read.mappings.account import (
     require_events,
 )
 from tracekit.inputs.read.mappings.events.building import build_trace
-from tracekit.inputs.read.mappings.events.channels import complete_channels
+from tracekit.inputs.read.mappings.events.channels import LISTED, complete_channels
 from tracekit.inputs.read.mappings.events.column_reader import (
     TIME_TARGETS,
     VALUE_TARGETS,
     ColumnReader,
+    type_of,
 )
 from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
 from tracekit.inputs.read.mappings.events.timing import Timeline
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import PAIRS, read_table, without_garbled
 from tracekit.inputs.read.tables.table import LogTable, Needs
-from tracekit.trace.schema import KINDS
+from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary.paxos import BALLOTS
 
@@ -142,17 +143,24 @@ def _is_data(source: Source) -> bool:
 
 
 def _bulk_columns(mapping: MappingFile) -> set[str]:
-    """Returns the columns that are only parsed as times, or cut up by templates or into pairs."""
-    times = {
-        path for source in mapping.sources if source.target in TIME_TARGETS for path in source.paths
-    }
-    others = {
-        path
-        for source in mapping.sources
-        if source.target not in TIME_TARGETS
-        for path in source.paths
-    }
-    return set() if mapping.servers else {*times, *mapping.layout.templates, PAIRS} - others
+    """Returns the columns that are only parsed as times or lists, or cut up into other columns."""
+    parsed = set()
+    others = set()
+    for source in mapping.sources:
+        if source.target in TIME_TARGETS:
+            parsed.update(source.paths)
+        elif _takes_lists(source):
+            parsed.update(source.columns)
+            others.update(set(source.paths) - set(source.columns))
+        else:
+            others.update(path for path in source.paths if source.when.get(path) != ("*",))
+    return set() if mapping.servers else {*parsed, *mapping.layout.templates, PAIRS} - others
+
+
+def _takes_lists(source: Source) -> bool:
+    """Whether a source gives a field the lists or clocks of a column, just as they are."""
+    is_list = type_of(source.target) in (Type.VECTOR, Type.TEXTS) and source.target != LISTED
+    return is_list and not (source.pattern or source.values or source.carry or source.each)
 
 
 def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:

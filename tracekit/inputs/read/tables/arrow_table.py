@@ -1,11 +1,12 @@
 """A table that already has columns: Parquet or a data frame.
 
-Only nested columns, and rows to quote, become JSON.
+Only rows to quote, and nested columns other than plain lists and clocks, become JSON.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from functools import cache
 from typing import Any
 
@@ -14,16 +15,17 @@ import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, concat
 from tracekit.base.exact_json import EXACT
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.json.steps import first_names
+from tracekit.inputs.parse.json.steps import EACH, Step, first_names, steps_of
 from tracekit.inputs.parse.values import Values, spell_instants
 from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.inputs.read.tables.json_table import columns_in
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.building.assemble import validate_columns
-from tracekit.trace.columns import is_text, matching
+from tracekit.trace.building.printed import NAMED_CLOCKS
+from tracekit.trace.columns import is_list, is_text, matching, numbers_of
 from tracekit.trace.tables.arrow_types import plain
 
 SAMPLE = 10_000
@@ -71,6 +73,12 @@ class ArrowTable(LogTable):
             return Values.absent(len(self))
         if names == [path] and (values := self._hand_over(path)) is not None:
             return values
+        is_nested = len(names) == 1 and pa.types.is_nested(table[names[0]].type)
+        if is_nested and path in self.needs.bulk:
+            steps = () if names == [path] else steps_of(path)[1:]
+            lists = _as_lists(plain(_in_one_chunk(table[names[0]])), steps)
+            if lists is not None:
+                return Values.of_lists(lists)
         # Floats have no spelling here, so only JSON inside a string is taken verbatim.
         has_spelling = all(is_text(table[name].type) for name in names)
         needs = Needs([path], self.needs.bulk, self.needs.verbatim if has_spelling else ())
@@ -91,6 +99,41 @@ class ArrowTable(LogTable):
             )
             return Values.of_numbers(cells, bulk=is_bulk or is_varied_data)
         return None
+
+
+def _as_lists(cells: pa.Array, steps: Sequence[Step]) -> pa.Array | None:
+    """Follows a path such as ``log[].term`` to lists of integers or strings, or to clocks.
+
+    Returns None if the cells are anything else.
+    """
+    kind = cells.type
+    if pa.types.is_struct(kind) and steps:
+        is_member = kind.get_field_index(steps[0].name) >= 0
+        return _as_lists(pc.struct_field(cells, [steps[0].name]), steps[1:]) if is_member else None
+    with suppress(pa.ArrowException):
+        if pa.types.is_struct(kind) and all(map(_is_number, kind)) and kind.num_fields:
+            counts = np.stack([one.cast(pa.int64()).fill_null(0) for one in cells.flatten()], 1)
+            names = pa.array(kind.names).take(np.tile(np.arange(kind.num_fields), len(cells)))
+            offsets = np.arange(len(cells) + 1, dtype=np.int32) * kind.num_fields
+            return pa.MapArray.from_arrays(offsets, names, counts.ravel(), mask=cells.is_null())
+        if pa.types.is_map(kind) and not steps and _is_number(kind.item_field):
+            return cells.cast(NAMED_CLOCKS)
+        if not is_list(kind) or (steps and steps[0].place != EACH):
+            return None
+
+        members = cells.flatten()
+        for step in steps[1:]:
+            members = pc.struct_field(members, [step.name])
+        if is_text(members.type) or _is_number(members):
+            members = members.cast(pa.string() if is_text(members.type) else pa.int64())
+            lengths = numbers_of(pc.list_value_length(cells).fill_null(0))
+            offsets = pa.array(concat(0, np.cumsum(lengths)), pa.int32())
+            return pa.ListArray.from_arrays(offsets, members, mask=cells.is_null())
+    return None
+
+
+def _is_number(typed: pa.Field | pa.Array) -> bool:
+    return bool(pa.types.is_integer(typed.type) or pa.types.is_floating(typed.type))
 
 
 def _in_one_chunk(cells: pa.ChunkedArray) -> pa.Array:

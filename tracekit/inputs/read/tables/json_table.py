@@ -54,9 +54,10 @@ class JsonTable(LogTable):
             return reduce(Values.or_else, parsed, Values.absent(len(self)))
 
         self.columns |= build_columns(build, routes, len(self))
-        missing = [path for path in routes if "." in path and not self.columns[path].present.any()]
-        missing = [path for path in missing if path.partition(".")[0] in extracted.keys]
-        if missing and matching(self.texts, r'"\{ ?\\"').any():
+        inner = (path for path in routes if len(steps_of(path)) > 1)
+        missing = [path for path in inner if not self.columns[path].present.any()]
+        missing = [path for path in missing if steps_of(path)[0].name in extracted.keys]
+        if missing and matching(self.texts, r'"[{\[]').any():
             load_embedded(self, missing)
         return extracted._replace(columns=[])
 
@@ -76,17 +77,21 @@ def _routes(path: str) -> Iterator[Route]:
 
 
 def load_embedded(table: LogTable, paths: Sequence[str]) -> None:
-    """Loads columns from JSON objects that are embedded in a string, as in Docker's logs."""
-    for outer in dict.fromkeys(path.partition(".")[0] for path in paths):
+    """Loads columns from objects and lists that are embedded in a string, as in Docker's logs."""
+    for outer in dict.fromkeys(steps_of(path)[0].name for path in paths):
         whole = table.column(outer)
-        if not whole.is_text or not matching(whole.distinct, r"^\{").any():
+        if not whole.is_text or not matching(whole.distinct, r"^[{\[]").any():
             continue
-        names = {path: path.partition(".")[2] for path in paths if path.startswith(f"{outer}.")}
-        verbatim = {name for path, name in names.items() if path in table.needs.verbatim}
-        inner = columns_in(whole.distinct, Needs(list(names.values()), verbatim=verbatim))
-        table.columns |= {
-            path: inner[name].take(whole.codes).only(whole.present) for path, name in names.items()
-        }
+        own = [path for path in paths if path.startswith((f"{outer}.", f"{outer}["))]
+        names = {path: path.partition(".")[2] for path in own if path.startswith(f"{outer}.")}
+        if names and matching(whole.distinct, r'^\{\s*"').any():
+            verbatim = {name for path, name in names.items() if path in table.needs.verbatim}
+            inner = columns_in(whole.distinct, Needs(list(names.values()), verbatim=verbatim))
+            for path, name in names.items():
+                table.columns[path] = inner[name].take(whole.codes).only(whole.present)
+                own.remove(path)
+        for path in own:
+            table.columns[path] = table.follow(whole, path)
 
 
 def columns_in(records: pa.Array, needs: Needs) -> dict[str, Values]:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import ast
-import json
+import re
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from copy import copy
@@ -16,6 +15,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.inputs.parse.json.steps import follow, steps_of
 from tracekit.inputs.parse.numbers import Notation
 from tracekit.inputs.parse.values import Values, parse
+from tracekit.trace.building.printed import as_scalar_or_string, parse_printed
 
 
 class Needs(NamedTuple):
@@ -35,6 +35,8 @@ class Needs(NamedTuple):
 
 
 NO_NEEDS = Needs()
+PRINTED = r"""[\[({]+'|\[[\[( ]*-?[\d.]+[\s,\]]"""
+"""Matches the start of a list or a map as pandas or DuckDB print it, and not of ``[main]``."""
 
 
 class LogTable:
@@ -93,11 +95,14 @@ class LogTable:
         if path not in self.columns:
             steps = steps_of(path)
             whole = self.columns.get(steps[0].name if steps else "", Values.absent(len(self)))
-            exact = path in self.needs.verbatim
-            self.columns[path] = whole.map(
-                lambda value: follow(parse_embedded(value, exact=exact), steps[1:])
-            )
+            self.columns[path] = self.follow(whole, path)
         return self.columns[path]
+
+    def follow(self, whole: Values, path: str) -> Values:
+        """Returns the values at a path, given the column in which it starts."""
+        steps = steps_of(path)[1:]
+        exact = path in self.needs.verbatim
+        return whole.map(lambda value: follow(parse_embedded(value, exact=exact), steps))
 
     def copy(self) -> Self:
         """Returns the same rows, as a table that can get other columns."""
@@ -137,8 +142,7 @@ def parse_embedded(value: Any, *, exact: bool) -> Any:
         return value
     with suppress(ValueError, RecursionError):
         return parse(value, exact=exact)
-    # pandas writes them as Python prints them.
-    with suppress(ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
-        if value.startswith(("{'", "[{'", "['")) and "\\" not in value:
-            return parse(json.dumps(ast.literal_eval(value)), exact=exact)
+    with suppress(ValueError):
+        if re.match(PRINTED, value):
+            return parse_printed(value, as_scalar_or_string)
     return value

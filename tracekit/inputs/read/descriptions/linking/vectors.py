@@ -5,41 +5,33 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import chain, permutations
+from itertools import chain
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, order_by, unique
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.arrays import Bool, unique
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.vector_clocks import narrow_to_32_bits
 from tracekit.inputs.read.descriptions.linking.names import (
     in_natural_order,
     number_of,
-    pattern_of,
     resolve_names,
 )
-from tracekit.trace.building.assemble import file_order
-from tracekit.trace.building.printed import parse_clock
-from tracekit.trace.building.vectors import VECTORS, Entries, as_matrix
+from tracekit.trace.building.components import describe_components, find_owners, name_components
+from tracekit.trace.building.printed import PLAIN_LIST, PLAIN_MAP, parse_clock, parse_plain_clocks
+from tracekit.trace.building.vectors import VECTORS, Entries
 from tracekit.trace.columns import Column, ListColumn, from_arrow, matching
-from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 AS_WRITTEN = {column: f"tracekit.written.{column}" for column in VECTORS}
 """The columns that hold the clocks as strings until the run is linked."""
-PLAIN_LIST = r"^[\[(<{ ]*\d{1,18}(?:[,;| \t]+\d{1,18})*[,;\])>} ]*$"
-SAMPLE = 10_000
-MAX_PERMUTED = 7
-"""Every order of up to this many components is tried."""
 
 
 def are_vectors(texts: pa.Array) -> Bool:
     """Returns which strings are vector clocks."""
-    is_valid = matching(texts, PLAIN_LIST).copy()
+    is_valid = matching(texts, f"{PLAIN_LIST}|{PLAIN_MAP}").copy()
     for position in np.flatnonzero(~is_valid).tolist():
         with suppress(ValueError, TypeError):
             clock = parse_clock(texts[position].as_py())
@@ -83,12 +75,8 @@ def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[st
     width = max(int(np.diff(column.bounds).max(initial=0)) for column in lists.values())
     inferred = trace.inferred
     if not components:
-        components = _name_components(trace, lists, width, mentioned)
-        inferred += (
-            Statement(
-                Assumed.READER, f"the components of vectors are {shorten(listed(components))}"
-            ),
-        )
+        components = _name_components(trace, next(iter(lists.values())), width, mentioned)
+        inferred += (describe_components(components),)
     if len(components) < width:
         raise _unknown_components(trace, components, width)
     if keys:  # A process that no clock names has never ticked.
@@ -122,11 +110,9 @@ def _parse(column: Column) -> pa.Array | list[list[int] | dict[str, int]]:
     """Parses each distinct clock. Plain lists need no Python objects."""
     texts = column.texts
     assert texts is not None, "clocks are kept as written"
-    if not matching(texts, PLAIN_LIST).all():
-        return [parse_clock(text) for text in texts.to_pylist()]
-    for separator in ",;|":
-        texts = pc.replace_substring(texts, separator, " ")
-    return pc.ascii_split_whitespace(pc.ascii_trim(texts, "[](){}<> \t")).cast(pa.list_(pa.int64()))
+    if matching(texts, PLAIN_LIST).all():
+        return parse_plain_clocks(texts)
+    return [parse_clock(text) for text in texts.to_pylist()]
 
 
 def _as_lists(
@@ -170,83 +156,29 @@ def _owners(trace: Trace, clocks: ListColumn) -> list[str]:
 
 
 def _name_components(
-    trace: Trace, clocks: Mapping[str, ListColumn], width: int, mentioned: Collection[str]
+    trace: Trace, clocks: ListColumn, width: int, mentioned: Collection[str]
 ) -> list[str]:
-    """The components follow the processes' names.
+    """Where the clocks leave a doubt, the components follow the processes' names.
 
     If there are more, the number in a name is its position.
     """
-    owners = _owners(trace, next(iter(clocks.values())))
+    owners = _owners(trace, clocks)
     if len(owners) >= width:
-        return _order_by_ticks(trace, clocks, owners)
+        return name_components(trace, clocks, owners)
     everyone = {*trace.processes, *mentioned}
     if len(everyone) == width:
-        return _order_by_ticks(trace, clocks, in_natural_order(everyone))
+        return name_components(trace, clocks, in_natural_order(everyone))
     numbers = {number_of(name): name for name in owners}
     choices = [
         [numbers.get(position + base, f"component {position + base}") for position in range(width)]
         for base in (0, 1)
     ]
     possible = [components for components in choices if set(owners) <= set(components)]
-    if not possible:
+    shown = find_owners(trace, clocks).items()
+    if not possible and len(shown) < len(owners):
         raise _unknown_components(trace, owners, width)
-    return max(possible, key=lambda names: _count_ticks(trace, clocks, names).trace())
-
-
-def _order_by_ticks(trace: Trace, clocks: Mapping[str, ListColumn], names: list[str]) -> list[str]:
-    """Returns the order of components that explains most ticks, or `names` if none is better.
-
-    Names such as "server" and "ann" have no natural order, but those of one series do.
-    """
-    if len(set(map(pattern_of, names))) == 1:
-        return names
-    ticks = _count_ticks(trace, clocks, names)
-    positions = np.arange(len(names))
-    if len(names) <= MAX_PERMUTED:
-        orders = np.array(list(permutations(positions)))
-    else:
-        orders = np.stack([positions, _assign_greedily(ticks)])
-    best = orders[ticks[orders, positions].sum(axis=1).argmax()]
-    return [names[owner] for owner in best]
-
-
-def _assign_greedily(ticks: Int64) -> Int64:
-    """Returns the owner of each component, taking the pairs with the most ticks first.
-
-    No component grows more often at a process than its own, so the best pair left is a true one.
-    """
-    left = ticks.copy()
-    owners = np.arange(len(ticks))
-    for _ in range(len(ticks)):
-        owner, component = divmod(int(left.argmax()), len(ticks))
-        owners[component] = owner
-        left[owner] = -1
-        left[:, component] = -1
-    return owners
-
-
-def _count_ticks(trace: Trace, clocks: Mapping[str, ListColumn], names: list[str]) -> Int64:
-    """Shape (names, components): how often each component ticks at each process.
-
-    A receive counts half as much as other events, because its merge also raises components.
-    """
-    own, *carried = clocks.values()
-    rows = np.flatnonzero(own.filled)
-    rows = rows[file_order(trace.process[rows], len(trace.processes)) <= SAMPLE // len(names)]
-    rows = rows[order_by(trace.process[rows])]
-    process = trace.process[rows]
-    vectors = as_matrix(own, rows, len(names))
-    has_previous = np.diff(process, prepend=-1) == 0
-    known = np.roll(vectors, 1, axis=0) * has_previous[:, None]
-    for stamps in carried:
-        known = np.maximum(known, as_matrix(stamps, rows, len(names)))
-    weight = np.where(trace.kind[rows] == Kind.RECEIVE, 1, 2)
-
-    position_of = {name: position for position, name in enumerate(names)}
-    positions = np.array([position_of.get(name, 0) for name in trace.processes])
-    ticks = np.zeros((len(names), len(names)), np.int64)
-    np.add.at(ticks, positions[process], (vectors > known) * weight[:, None])
-    return ticks
+    best = max(possible, key=lambda names: len(shown & enumerate(names)), default=[])
+    return name_components(trace, clocks, best)
 
 
 def _unknown_components(trace: Trace, processes: Sequence[str], width: int) -> TracekitError:

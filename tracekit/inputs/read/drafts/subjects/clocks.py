@@ -11,6 +11,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
+import pyarrow as pa
+
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.naming import SPELLED_OUT
 from tracekit.inputs.read.drafts.guesses import KINDS, has_word, is_named, meaning, words
@@ -25,8 +27,11 @@ from tracekit.inputs.read.drafts.subjects.parties import (
     Parties,
 )
 from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.trace.building.assemble import assemble
+from tracekit.trace.building.components import count_components, find_owners, name_components
 from tracekit.trace.building.printed import parse_clock
-from tracekit.trace.columns import matching
+from tracekit.trace.columns import ListColumn, from_values, matching
+from tracekit.trace.trace import Trace
 
 Stamps = Sequence[list[int] | dict[str, int] | None]
 """By row, a vector, or a Lamport timestamp as a list of one number."""
@@ -172,7 +177,8 @@ class Clocks:
         """
         rows = zip(*map(self.log.cells, slots), strict=True)
         vectors = [[int(float(n)) for n in row if n and COUNT.fullmatch(n)] for row in rows]
-        return len(self._find_owners(vectors, len(slots))) == len(self.parties.names) > 1
+        whole = [vector if len(vector) == len(slots) else None for vector in vectors]
+        return len(find_owners(*self._as_events(whole))) == len(self.parties.names) > 1
 
     def _vectors(self) -> dict[str, Stamps]:
         objects = (path.rpartition(".")[0] for path in self.log.free() if "." in path)
@@ -324,27 +330,24 @@ class Clocks:
         Each advances its own at every event.
         """
         parties = self.parties
-        size = max((len(clock) for clock in self.vectors if isinstance(clock, list)), default=0)
-        usual = dict(enumerate(parties.names))
-        own = self._find_owners(self.vectors, size)
-        own = own if len(own) == len(usual) else usual
-        silent = iter(sorted({*filter(None, parties.peer)} - {*parties.names}))
-        return [own.get(k) or next(silent, f"component {k}") for k in range(max(size, len(own)))]
+        silent = sorted({*filter(None, parties.peer)} - {*parties.names})
+        events, clocks = self._as_events(self.vectors)
+        width = count_components(events, clocks)
+        return name_components(
+            events, clocks, [*parties.names, *silent][: max(width, len(parties.names))]
+        )
 
-    def _find_owners(self, vectors: Stamps, size: int) -> dict[int, str]:
-        """Returns each process by the position that grows most often in its lists of a size."""
-        grown = Counter[tuple[str, int]]()
-        last: dict[str, list[int]] = {}
-        for who, clock in zip(self.parties.who, vectors, strict=True):
-            if who and isinstance(clock, list) and len(clock) == size:
-                grown.update(
-                    (who, k) for k, was in enumerate(last.get(who, [0] * size)) if clock[k] > was
-                )
-                last[who] = clock
-        return {
-            max(range(size), key=lambda k: (grown[who, k], k == n), default=0): who
-            for n, who in enumerate(self.parties.names)
+    def _as_events(self, vectors: Stamps) -> tuple[Trace, ListColumn]:
+        """Returns the rows that have a process and a list, and their lists."""
+        parties = self.parties
+        rows = [k for k, clock in enumerate(vectors) if parties.who[k] and isinstance(clock, list)]
+        columns = {
+            "process": from_values((parties.who[k] for k in rows), pa.string()),
+            "kind": from_values((parties.acts[k] for k in rows), pa.string()),
         }
+        clocks = from_values((vectors[k] for k in rows), pa.list_(pa.int64()))
+        assert isinstance(clocks, ListColumn), "clocks are lists"
+        return assemble(columns, at="the draft"), clocks
 
     def lines(self, idle: Collection[str], *, matched: bool, is_beside: bool) -> list[str]:
         """Writes the lines for the clocks, and asks about those that cannot be judged in full.

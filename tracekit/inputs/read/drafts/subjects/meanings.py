@@ -47,6 +47,8 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.run import DEFAULTS
 
+LIST = r"""(?s)\[\]|\[[\s\d\[({'"].*\]"""
+"""Matches a list in a cell, such as a Raft log, and not a label such as ``[INFO]``."""
 UNREAD = 8
 """A draft shows up to this many messages that have no meaning."""
 CALLS = "reads and writes"
@@ -258,6 +260,8 @@ def _is_message(log: LogColumns, path: str) -> bool:
     ):
         return False
     if is_named(path, "commit.vote", "client", "error", "contents"):
+        return False
+    if log.is_table and all(re.fullmatch(LIST, text) for text in log.examples(path)):
         return False
     return _is_prose(log, path) or any(not re.search(r"\d", word) for word in log.words(path))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,9 +25,19 @@ from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, typ
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.cells import are_decimals, as_appended_values, as_names, as_values
-from tracekit.trace.building.assemble import assemble
+from tracekit.trace.building.assemble import NameComponents, assemble
+from tracekit.trace.building.components import find_owners, name_components, name_without_doubt
+from tracekit.trace.building.printed import clocks_as_arrow
 from tracekit.trace.building.vectors import VECTORS
-from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching
+from tracekit.trace.columns import (
+    AnyColumn,
+    Column,
+    ListColumn,
+    from_arrow,
+    from_values,
+    matching,
+    numbers_of,
+)
 from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import index_from_line_order
 from tracekit.trace.run import PRINTED
@@ -50,6 +61,7 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     columns = _scalar_columns(path, guesses, reader, events)
 
     processes = mapping.processes
+    are_lists = True
     for target in VECTORS:
         if target not in events.columns:
             continue
@@ -58,6 +70,7 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         )
         if target == "vclock":
             inferred += conventions
+            are_lists = not conventions
 
     has_times = "time_ns" in columns or "true_time_ns" in columns
     if "index" not in columns and (mapping.one_recorder or not has_times):
@@ -72,8 +85,19 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         run = replace(run, bounds={**run.bounds, "skew_ns": skew_ns})
 
     at = str(path)
+    naming: NameComponents | None = None if guesses.scope.is_chunked else name_without_doubt
+    if mapping.drafted and "vclock" in columns and are_lists:
+        # A draft has seen only the start of the log.
+        naming = partial(_correct_components, processes, is_chunk=guesses.scope.is_chunked)
+        processes = ()
     trace = assemble(
-        columns, at=at, path=at, processes=processes, run=run, inferred=tuple(inferred)
+        columns,
+        at=at,
+        path=at,
+        processes=processes,
+        run=run,
+        inferred=tuple(inferred),
+        name_components=naming,
     )
     if mapping.run.other.get(PRINTED) and not mapping.lines:  # Lines wait for the whole run.
         from tracekit.inputs.read.mappings.events.placeholders import drop_placeholders
@@ -82,6 +106,16 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     # The values may all be `null`.
     has_values = "value" in events.columns and events.columns["value"].present.any()
     return spell_out_nil(trace) if reader.states_nil or has_values else trace
+
+
+def _correct_components(
+    drafted: Sequence[str], events: Trace, clocks: ListColumn, *, is_chunk: bool
+) -> list[str]:
+    """Returns the components that all rows show. A chunk can only agree with the draft, or fail."""
+    if not is_chunk:
+        return name_components(events, clocks, drafted)
+    owners = find_owners(events, clocks, by_receives=False)
+    return list(drafted) if owners.items() <= dict(enumerate(drafted)).items() else []
 
 
 def _scalar_columns(
@@ -214,30 +248,31 @@ def _clocks(
     """
     hosts = columns["process"]
     recorded = columns[target]
-    values = [None if code < 0 else recorded.items[code] for code in recorded.codes.tolist()]
-    if not any(isinstance(value, dict) for value in values):
-        return tuple(declared), from_values(values, pa.list_(pa.int64())), ()
+    distinct = recorded.distinct
+    if isinstance(distinct, list) or not len(distinct):
+        distinct = clocks_as_arrow(recorded.items)
+    clocks = distinct.take(pa.array(recorded.codes, mask=~recorded.present))
+    if not pa.types.is_map(clocks.type):
+        return tuple(declared), from_arrow(clocks, narrow=True), ()
 
-    for row, value in enumerate(values):
-        if isinstance(value, list):
-            line = int(reader.table.lines[rows[row]])
-            reader.rejects.add(
-                line, "this clock is a list, but the others are objects", str(value), target
-            )
-
-    clocks = [value if isinstance(value, dict) else {} for value in values]
-    names = list(dict.fromkeys(name for clock in clocks for name in clock))
-    code_of = {name: k for k, name in enumerate(names)}
+    lacks_clock = numbers_of(clocks.is_null())
+    for row in np.flatnonzero(lacks_clock & recorded.present).tolist():
+        line = int(reader.table.lines[rows[row]])
+        written = str(recorded.items[recorded.codes[row]])
+        reader.rejects.add(
+            line, "this clock is a list, but the others are objects", written, target
+        )
 
     # Rows without a process get the empty name.
     processes = coded([*hosts.labels, ""], np.where(hosts.present, hosts.codes, len(hosts.labels)))
 
     # The components of all clocks, one after the other.
-    row_of_entry = np.repeat(np.arange(len(clocks)), [len(clock) for clock in clocks])
-    name_of_entry = np.array([code_of[name] for clock in clocks for name in clock], np.int64)
-    counters = np.array([number for clock in clocks for number in clock.values()], np.int64)
-    lacks_clock = np.array([not isinstance(value, dict) for value in values])
-    entries = Clocks(names, row_of_entry, name_of_entry, counters, lacks_clock)
+    row_of_entry = np.repeat(np.arange(len(clocks)), np.diff(numbers_of(clocks.offsets)))
+    names = clocks.keys.dictionary_encode()
+    counters = numbers_of(clocks.items.fill_null(0))
+    entries = Clocks(
+        names.dictionary.to_pylist(), row_of_entry, numbers_of(names.indices), counters, lacks_clock
+    )
 
     ordered = order_by_clocks(processes, entries, str(path), declared)
     return ordered.processes, ordered.vclock, ordered.inferred[1:]

@@ -23,7 +23,7 @@ from tracekit.inputs.parse.numbers import (
     without_separators,
 )
 from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, resolution, zones_of
-from tracekit.inputs.parse.values import Values, are_int64, label, parse
+from tracekit.inputs.parse.values import Values, are_int64, label
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally
 from tracekit.inputs.read.chunk_scope import ChunkScope
@@ -40,7 +40,14 @@ from tracekit.inputs.read.mappings.events.timing import (
 )
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
-from tracekit.trace.building.printed import parse_clock
+from tracekit.trace.building.printed import (
+    ReadWord,
+    as_scalar,
+    as_scalar_or_string,
+    parse_clock,
+    parse_plain_clocks,
+    parse_printed,
+)
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, Type
@@ -235,7 +242,7 @@ class ColumnReader:
             return values.map(as_ballot)
         if wanted is None and target not in VALUE_TARGETS and isinstance(values.distinct, list):
             return values.map(lambda item: whole(item) if isinstance(item, Numeral) else item)
-        if wanted is None or _fits(wanted, values):
+        if wanted is None or _fits(wanted, values) or (target in VECTORS and _are_maps(values)):
             return values
         if wanted in NUMERIC and values.is_text:
             values = Values(values.codes, without_separators(values.distinct, self.table.notation))
@@ -245,6 +252,8 @@ class ColumnReader:
             and (numbers := parse_integers(values.distinct)) is not None
         ):
             return Values(values.codes, numbers)
+        if target in VECTORS and values.is_text and (clocks := parse_plain_clocks(values.distinct)):
+            return Values(values.codes, clocks)
 
         convert = {**dict.fromkeys(VECTORS, parse_clock), LISTED: channel_contents}.get(
             target, _CONVERT[wanted]
@@ -352,12 +361,20 @@ def _fits(wanted: Type, values: Values) -> bool:
         kinds = set(map(type, members))
         of_texts = wanted is Type.TEXTS and kinds <= {str}
         return of_texts or (wanted is Type.VECTOR and kinds <= {int} and are_int64(members))
+    if pa.types.is_list(values.distinct.type):
+        members = values.distinct.flatten()
+        member = {Type.VECTOR: pa.int64(), Type.TEXTS: pa.string()}.get(wanted)
+        return bool(member is not None and members.type == member and not members.null_count)
     is_int = pa.types.is_integer(values.distinct.type)
     return (
         (wanted is Type.TEXT and values.is_text)
         or (wanted in (Type.INT, Type.NUMBER) and is_int)
         or not len(values.distinct)
     )
+
+
+def _are_maps(values: Values) -> bool:
+    return isinstance(values.distinct, pa.MapArray)
 
 
 def _integer(value: Any) -> int:
@@ -385,9 +402,9 @@ def _unpack(value: Any, base: int, bits: tuple[int, int] | None) -> int:
     return (number >> lowest) & mask
 
 
-def _list_of(convert: Callable[[Any], Any]) -> Callable[[Any], list[Any]]:
+def _list_of(convert: Callable[[Any], Any], read_word: ReadWord) -> Callable[[Any], list[Any]]:
     def lists(value: Any) -> list[Any]:
-        value = parse(value) if isinstance(value, str) else value
+        value = parse_printed(value, read_word) if isinstance(value, str) else value
         if not isinstance(value, list):
             raise ValueError(value)
         return [convert(item) for item in value]
@@ -401,8 +418,8 @@ _CONVERT: dict[Type, Callable[[Any], Any]] = {
     Type.FLOAT: parse_float,
     Type.NUMBER: parse_number,
     Type.BOOL: _boolean,
-    Type.VECTOR: _list_of(_integer),
-    Type.TEXTS: _list_of(label),
+    Type.VECTOR: _list_of(_integer, as_scalar),
+    Type.TEXTS: _list_of(label, as_scalar_or_string),
 }
 
 
