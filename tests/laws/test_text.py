@@ -6,6 +6,8 @@ import random
 import shutil
 from pathlib import Path
 
+import pyarrow as pa
+import pyarrow.parquet as pq
 import pytest
 
 import tracekit
@@ -14,7 +16,7 @@ from tests.analysis.parts.forcing import analyze, force_parts
 from tests.inputs.read.mappings.library.system_logs import REAL
 from tests.inputs.support import events, run, save
 from tracekit.inputs.open.pieces import Text
-from tracekit.inputs.open.text import HEAD, read_start, read_text
+from tracekit.inputs.open.text import HEAD, head_of, read_start, read_text
 from tracekit.inputs.recognize.choice import ByLines, as_options
 from tracekit.trace.provenance.accounts import NOT_DECODED
 
@@ -245,3 +247,17 @@ def test_full_width_punctuation_needs_no_blank_beside_it():
 def test_a_value_keeps_its_punctuation_if_the_template_says_where_it_ends():
     _, value = last_call("12:00:01 bob put 你好，世界 ok", "{process} put {value} ok")
     assert json.loads(value) == "你好，世界"
+
+
+@pytest.mark.parametrize("signature", [b"PAR1", b"Obj\x01", b"FEA1", b"JEPSEN", b"%PDF-1"])
+def test_a_signature_decides_before_an_encoding_is_guessed(signature):
+    data = signature + "n1 leads term 3\n".encode("utf-16-le")
+    save({"a.bin": data})
+    assert head_of(Path("a.bin")) == data
+
+
+def test_parquet_that_starts_with_small_rising_numbers_is_not_text():
+    for rows in range(100, 1000, 100):
+        times = sorted(random.Random(0).sample(range(1, 7 * rows + 1), rows))
+        pq.write_table(pa.table({"time": times}), "a.parquet", compression="zstd")
+        assert head_of(Path("a.parquet")).startswith(b"PAR1")
