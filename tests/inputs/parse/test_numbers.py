@@ -140,6 +140,37 @@ def test_an_ambiguous_comma_never_decides_the_verdict():
         assert run("analyze a.csv --from m.toml")[0] == expected
 
 
+@pytest.mark.parametrize("reading", ["lines", "mapping", "draft"])
+@pytest.mark.parametrize(
+    ("times", "verdict"),
+    [
+        ("1.77E+12 1.77E+12 1.77E+12 1.77E+12", "unknown"),
+        ("1.77E+12 1.78E+12 1.78E+12 1.79E+12", "unknown"),
+        ("1.76E+12 1.76E+12 1.78E+12 1.79E+12", "violated"),
+        ("1.77E+12 1.77E+12 1770000000001 1770000000001", "violated"),
+    ],
+)
+def test_every_reading_doubts_rounded_times_that_two_rows_share(reading, times, verdict):
+    rows = "a,write,x,1,{},{}\nb,read,x,nil,{},{}\n".format(*times.split())
+    mapping = CALLS.replace('duration = { column = "took_ms"', 'end = { column = "end_ms"')
+    save({"a.csv": f"client,op,key,value,start_ms,end_ms\n{rows}", "m.toml": mapping})
+    fields = "* => process={client} key={key} value={value} start_ms={start_ms} time_ms={end_ms}"
+    options = {
+        "lines": {"lines": [fields, "op=write => write", "op=read => read"]},
+        "mapping": {"format": "m.toml"},
+        "draft": {},
+    }
+    result = tracekit.analyze("a.csv", **options[reading])
+    assert result.verdict == verdict
+    assert ("a spreadsheet has rounded them" in str(result)) == (verdict == "unknown")
+
+
+def test_rounded_times_are_doubted_in_a_column_that_no_template_names():
+    save({"a.csv": "time_ms,client,op,value\n1.77E+12,a,write,1\n1.77E+12,b,read,nil\n"})
+    lines = ["* => process={client} value={value}", "op=write => write", "op=read => read"]
+    assert "equal times are exact (assumed)" in tracekit.analyze("a.csv", lines=lines).rests_on
+
+
 @pytest.mark.slow
 def test_times_that_a_spreadsheet_has_rounded_together_do_not_pass():
     table = calls(["1.7727E+12"] * 3, [4, 4, 4], "oak").replace("a,put,x,elm", "c,put,x,elm")

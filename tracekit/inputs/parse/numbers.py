@@ -138,14 +138,17 @@ def _grouped(notation: Notation) -> str:
 
 
 def are_rounded_together(distinct: pa.Array, rows: int) -> bool:
-    """Whether long numbers were saved as a spreadsheet shows them, and some became equal.
+    """Whether long numbers were saved as a spreadsheet shows them, and some became equal."""
+    return len(distinct) < rows and bool(shortened_example(distinct))
 
-    An example is ``1.7727E+12``.
-    """
+
+def shortened_example(values: pa.Array | list[Any]) -> str:
+    """Returns the first value if all are strings such as ``1.7727E+12``, or else an empty string."""
+    if not isinstance(values, pa.StringArray | pa.LargeStringArray) or not len(values):
+        return ""
     shortened = r"^\d(?:\.\d{1,6})?[eE]\+(?:09|1\d)$"
-    return 0 < len(distinct) < rows and all(
-        matching(some, shortened).all() for some in (distinct[:1], distinct)
-    )
+    are_shortened = all(matching(some, shortened).all() for some in (values[:1], values))
+    return str(values[0]) if are_shortened else ""
 
 
 def parse_decimal(value: Any) -> Decimal | None:

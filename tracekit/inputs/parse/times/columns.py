@@ -11,6 +11,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, concat
 from tracekit.base.immutable import immutable
+from tracekit.inputs.parse.numbers import shortened_example
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.times.dates import UNITS, nanoseconds, resolution, zones_of
 from tracekit.inputs.parse.times.rollovers import DAY, period_of
@@ -35,12 +36,14 @@ class Times:
     unit: their spelling, as a mapping would declare it.
     step: their precision in ns.
     zones: the UTC offsets that they name; see `zones_of`.
+    shortened: see `shortened_example`.
     """
 
     ns: Values
     unit: str
     step: int
     zones: set[int | None]
+    shortened: str
 
     @property
     def axis(self) -> str:
@@ -129,7 +132,8 @@ def _convert(written: Values, unit: str, zone: int | None) -> Times:
     ns = Values(written.codes, times.fill_null(0))
     if times.null_count:
         ns = ns.only(concat(numbers_of(times.is_valid()), False)[written.codes])
-    return Times(ns, unit, resolution(written, unit), zones_of(written, unit))
+    step = resolution(written, unit)
+    return Times(ns, unit, step, zones_of(written, unit), shortened_example(written.distinct))
 
 
 def _parse_by_seconds(written: Values, zone: int | None) -> Times | None:

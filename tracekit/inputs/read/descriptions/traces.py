@@ -252,5 +252,14 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
         guesses.mapping = replace(guesses.mapping, in_order=False)
     log = translator.log
     timeline = Timeline([columns], zones, log.numbers[events.rows], guesses)
-    timeline.settle(lambda rows: log.texts_at(events.rows[rows]))
+    timeline.settle(lambda rows: log.texts_at(events.rows[rows]), _shortened_time(translator))
     return replace(events, columns=columns)
+
+
+def _shortened_time(translator: Translator) -> str:
+    """Returns an example from a column whose times are shortened in the lines of every template."""
+    for name in ("start", "time_ns"):
+        examples = [times.shortened for times in translator.times.get(name, ())]
+        if examples and all(examples):
+            return examples[0]
+    return ""

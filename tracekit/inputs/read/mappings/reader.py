@@ -193,7 +193,8 @@ def _apply(
         for sources in (*mapping.events, mapping.operation)
         if sources
     ]
-    Timeline(tables, reader.zones, rejects.line_of(table.lines), guesses).settle(table.texts_at)
+    timeline = Timeline(tables, reader.zones, rejects.line_of(table.lines), guesses)
+    timeline.settle(table.texts_at, reader.shortened_time)
     events = [
         _events(columns, sources, alone=len(mapping.events) == 1 and not sources[0].only)
         for columns, sources in zip(tables, mapping.events, strict=False)

@@ -20,6 +20,7 @@ from tracekit.inputs.parse.numbers import (
     parse_integer,
     parse_integers,
     parse_number,
+    shortened_example,
     without_separators,
 )
 from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, resolution, zones_of
@@ -33,7 +34,7 @@ from tracekit.inputs.read.mappings.events.blanks import Blanks, Presence
 from tracekit.inputs.read.mappings.events.channels import LISTED, channel_contents
 from tracekit.inputs.read.mappings.events.timing import (
     INSTANTS,
-    doubt_rounded_times,
+    doubt_short_serial_dates,
     guess_unit,
     without_formula_errors,
     written_times,
@@ -71,6 +72,7 @@ class ColumnReader:
         self.carried_sources: Counter[str] = Counter()
         self.resolutions: dict[str, int] = {}  # the precision of each column of times, in ns
         self.zones: set[int | None] = set()
+        self.shortened_time = ""
         self.presence: dict[str, Presence] = {}
         self.states_nil = False
 
@@ -268,7 +270,7 @@ class ColumnReader:
         else:
             values = as_typed(values, None)
         if self.guesses and target in INSTANTS:
-            doubt_rounded_times(source, values, self.guesses)
+            doubt_short_serial_dates(source, values, self.guesses)
         if self.guesses and _ends_call(source, self.guesses.mapping):
             lines = self.rejects.line_of(self.table.lines)
             values = without_formula_errors(values, lines, self.rejects.source, self.guesses)
@@ -278,6 +280,7 @@ class ColumnReader:
         self.resolutions[target] = max(step, self.resolutions.get(target, 1))
         if target in INSTANTS:
             self.zones |= zones_of(values, unit)
+            self.shortened_time = self.shortened_time or shortened_example(values.distinct)
         if self.guesses:
             guess_unit(source, values, self.guesses)
         zone = self.guesses.mapping.zone if self.guesses and target in INSTANTS else None

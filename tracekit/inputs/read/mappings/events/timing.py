@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, concat, order_by
+from tracekit.base.arrays import Bool, Int64, concat, order_by, unique
 from tracekit.base.statements import Assumed
 from tracekit.base.words import duration
 from tracekit.inputs.parse.numbers import (
@@ -21,7 +21,6 @@ from tracekit.inputs.parse.numbers import (
     DECIMAL_POINT,
     EITHER_MARK,
     FORMULA_ERROR,
-    are_rounded_together,
     may_have_separators,
     notation_of,
 )
@@ -130,8 +129,8 @@ def written_times(times: Values, table: LogTable, guesses: Guesses | None = None
     return as_typed(times, notation or DECIMAL_POINT)
 
 
-def doubt_rounded_times(source: Source, times: Values, guesses: Guesses) -> None:
-    """Times that were rounded together make calls look concurrent, and then any order passes."""
+def doubt_short_serial_dates(source: Source, times: Values, guesses: Guesses) -> None:
+    """Dates that were rounded together make calls look concurrent, and then any order passes."""
     if not times.is_text:
         return
     total = int(times.present.sum())
@@ -142,13 +141,6 @@ def doubt_rounded_times(source: Source, times: Values, guesses: Guesses) -> None
         reading = "they are a spreadsheet's serial dates, rounded to 8.64 s"
         other = Alternative(reading, evidence, advice, reverses=(PASS,), fields=("time_ns",))
         guesses.add("the times are in seconds", "assumed", "drafted = false", other)
-    if are_rounded_together(times.distinct, total):
-        evidence = f"`{source.target}` has times such as {times.labels[0]}"
-        advice = "use the original log, or save the times with all their digits"
-        other = Alternative("a spreadsheet has rounded them", evidence, advice)
-        guesses.made.append(
-            Guess(Assumed.READER, "equal times are exact", "assumed", advice, [other])
-        )
 
 
 def _are_short_serial_dates(texts: pa.Array, total: int) -> bool:
@@ -255,13 +247,16 @@ class Timeline:
         self.has_moved = False
         self.unread_zones: list[str] = []
 
-    def settle(self, texts_at: Callable[[Int64], pa.Array]) -> None:
+    def settle(self, texts_at: Callable[[Int64], pa.Array], shortened: str) -> None:
         """Unwraps the times where that is unambiguous, and offers both readings where it is not.
 
         texts_at: returns the source text of some rows.
+        shortened: the `shortened_example` of some column of times, if there is one.
         """
         if not len(self.lines):
             return
+        if shortened:
+            self._doubt_equal_times(shortened)
         sources = (
             source
             for source in self.mapping.sources
@@ -290,6 +285,18 @@ class Timeline:
                 spread = np.zeros(len(present), np.int64)
                 spread[self.rows] = times
                 table[name] = as_values(spread, present)
+
+    def _doubt_equal_times(self, shortened: str) -> None:
+        """Rows that were rounded to the same time have lost their order. Any verdict may be wrong."""
+        first, last = self._extents()
+        times = concat(first, last[last != first])
+        if len(unique(times)) == len(times):
+            return
+        evidence = f"the log has times such as {shortened}"
+        advice = "use the original log, or save the times with all their digits"
+        other = Alternative("a spreadsheet has rounded them", evidence, advice)
+        guess = Guess(Assumed.READER, "equal times are exact", "assumed", advice, [other])
+        self.guesses.made.append(guess)
 
     def _read_zone_names(self, texts_at: Callable[[Int64], pa.Array]) -> None:
         """Moves the times to UTC if the names of their zones say how."""
