@@ -33,7 +33,7 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.parquet import UNDECLARED
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import Guess
-from tracekit.trace.run import DEFAULTS, LEADERS_SERVE, NAMED_ONLY, PROGRESS, names_check
+from tracekit.trace.run import DEFAULTS, LEADERS_SERVE, NAMED_ONLY, PROGRESS, Run, names_check
 from tracekit.trace.trace import Trace
 
 STRICT = ("partition.contiguous", "partition.producer")
@@ -169,6 +169,14 @@ class Request:
         unnamed = not self.asked and not execution.trace.run.is_claimed(name)
         return (default_level(name),) if unnamed and name.startswith("isolation.") else ()
 
+    def fails_only_by_default(self, results: Sequence[CheckResult], run: Run) -> bool:
+        """Whether the run would pass but for a violated model that nobody has named."""
+        required = [result for result in results if result.required]
+        failed = [one for one in required if one.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN)]
+        if self.asked or not ladder.any_violated(failed):
+            return False
+        return all(c.check in ladder.RELATED and not _is_promised(c.check, run) for c in failed)
+
     def requires(self, candidate: Check, execution: Execution) -> bool:
         """Whether a check decides.
 
@@ -202,13 +210,16 @@ def _has_calls_without_model(execution: Execution) -> bool:
     from tracekit.history.models import has_known_call
 
     run = execution.trace.run
-    # Templates for calls make that claim by themselves, but they never claim progress.
-    is_implied = run.is_described and PROGRESS not in (run.claims or ())
-    if run.is_claimed(ladder.LINEARIZABLE) and not is_implied:
-        return False
-    if execution.options.model or run.model:
+    if _is_promised(ladder.LINEARIZABLE, run) or execution.options.model or run.model:
         return False
     return not has_known_call(execution.operations)
+
+
+def _is_promised(model: str, run: Run) -> bool:
+    """Whether somebody has claimed a consistency model or an isolation level."""
+    # Templates for calls claim linearizability by themselves, but they never claim progress.
+    is_implied = run.is_described and PROGRESS not in (run.claims or ())
+    return run.is_claimed(model) and not (is_implied and model == ladder.LINEARIZABLE)
 
 
 def _keeps_default(claims: Sequence[str], name: str) -> bool:

@@ -163,12 +163,13 @@ def conclude(
 
         accounts = note_outcomes(accounts, execution.trace)
     summary = summarize(execution.trace, digest)
+    offers_weaker = request.fails_only_by_default(results, execution.trace.run)
     return RunResult(
         trace=amend(summary, accounts=accounts),
         checks=tuple(map(_finish_check, results)),
         rests_on=frozen(_rests_on(execution, results)),
         not_checked=not_checked,
-        ladder=ladder.summary(results),
+        ladder=ladder.summary(results, offers_weaker=offers_weaker),
         broken_assumptions=_broken_assumptions(execution.trace.run, results),
         tool=TOOL,
         again=execution.trace.run.command and shell.requoted(execution.trace.run.command),

@@ -16,7 +16,14 @@ from tracekit.base.statements import facts_of
 from tracekit.base.words import Style, clean, count, listed, plain, wrapped
 from tracekit.checks.consistency import ladder
 from tracekit.report.accounts import assumptions_block
-from tracekit.report.finding import LABEL, describe_test, labelled_block, sentences, verdict_block
+from tracekit.report.finding import (
+    LABEL,
+    describe_test,
+    labelled_block,
+    sentences,
+    verdict_block,
+    wrap_commands,
+)
 from tracekit.report.headline import (
     about_operations,
     name_held,
@@ -455,7 +462,8 @@ def _notable_block(result: RunResult, width: int, room: int) -> str:
     least = len(of_faults) + bool(facts and not is_routine)
     for number in range(len(clauses), 0, -1):
         text = "; ".join(clauses[:number]) + ("" if number == len(clauses) else "; -v shows more")
-        block = labelled_block("NOTABLE" if facts else "FAULTS", [text], width)
+        lines = wrap_commands(clean(text), width - LABEL)
+        block = labelled_block("NOTABLE" if facts else "FAULTS", lines, width)
         if number <= least or block.count("\n") < room:
             return block
     return ""

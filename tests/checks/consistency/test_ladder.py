@@ -19,6 +19,7 @@ from tracekit.report.measurements import measured
 from tracekit.report.terminal import render
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.run import DEFAULTS, Run
 from tracekit.trace.trace import Trace
 
 
@@ -87,6 +88,35 @@ def test_a_violated_model_implies_that_stronger_ones_are_violated() -> None:
 def test_the_summary_names_strongest_and_weakest() -> None:
     result = analyze(history(*STALE), check=["consistency.linearizable", "consistency.sequential"])
     assert result.ladder.startswith("sequential holds, but linearizable does not (1 violation)")
+
+
+def test_a_violated_default_offers_the_strongest_model_that_holds() -> None:
+    result = analyze(history(*STALE))
+    assert result.exit_code == 1
+    offer = "so use --expect causal-convergence if the system promises no more"
+    assert offer in " ".join(render(result).split())
+    for width in range(70, 120):
+        assert "--expect causal-convergence" in render(result, width=width)
+    assert analyze(history(*STALE), expect="causal-convergence").exit_code == 0
+
+
+def test_no_weaker_model_is_offered_in_place_of_a_named_one() -> None:
+    trace = history(*STALE)
+    results = [
+        analyze(trace, expect="linearizable"),
+        analyze(trace, check=[ladder.LINEARIZABLE], everything=True),
+        analyze(replace(trace, run=Run(claims=(ladder.LINEARIZABLE,)))),
+    ]
+    for result in results:
+        assert "but linearizable does not" in result.ladder
+        assert "--expect" not in result.ladder
+
+
+def test_no_weaker_model_is_offered_if_the_run_would_still_fail() -> None:
+    unmet_claim = Run(claims=(DEFAULTS, "raft.*"))
+    result = analyze(replace(history(*STALE), run=unmet_claim))
+    assert "but linearizable does not" in result.ladder
+    assert "--expect" not in result.ladder
 
 
 def test_named_checks_are_run_even_where_they_are_implied() -> None:

@@ -226,10 +226,10 @@ def any_violated(results: Iterable[CheckResult]) -> bool:
     return any(result.check in RELATED and result.verdict is Verdict.VIOLATED for result in results)
 
 
-def summary(results: Iterable[CheckResult]) -> str:
+def summary(results: Iterable[CheckResult], *, offers_weaker: bool = False) -> str:
     """Returns a line such as ``sequential holds, but linearizable does not (1 violation)``.
 
-    It is empty if no model was decided.
+    It is empty if no model was decided. offers_weaker: add the option that requires what holds.
     """
     results = list(results)
     strongest, weakest = position(results)
@@ -243,6 +243,9 @@ def summary(results: Iterable[CheckResult]) -> str:
     failing = f"{_names(weakest)} {'do' if len(weakest) > 1 else 'does'} not"
     detail = _describe_violations([by_name[name] for name in weakest])
     line = f"{holding}, but {failing} ({detail})" if strongest else f"{failing} hold ({detail})"
+    if offers_weaker and strongest:
+        model = _names(in_turn(strongest)[:1])
+        line += f", so use --expect {model} if the system promises no more"
 
     without_sessions = {"isolation.snapshot", "isolation.serializable"}.intersection(strongest)
     with_sessions = implied("isolation.causal") | {"isolation.causal"}
