@@ -214,7 +214,7 @@ class Cut:
         order = self.order
         counts = self.counts.copy()
         place = order.program.index[order.receives]
-        kernels("order.cuts", work=len(order.receives)).rollback(
+        kernels("order.cuts", work=len(order.receives) + len(counts) ** 2).rollback(
             order.vectors, order.starts, order.ordered, place, stops, stop_starts, counts
         )
         return Cut(order, counts)

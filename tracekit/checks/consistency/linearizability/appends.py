@@ -34,6 +34,7 @@ from tracekit.checks.consistency.findings import Broken, Findings, Undecided, ke
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.subhistories import Subhistories, each_key, of_keys, select_entries
 from tracekit.execution import Budget
+from tracekit.history.canonical import BYTES_PER_STEP
 from tracekit.history.models import ABSENT, ANY, COMPUTED, MODELS, UNANSWERED, Values
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.kernels.engine import kernels
@@ -164,7 +165,8 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
     start = calls[layout.START]
     end = calls[layout.END]
 
-    run = kernels("linearizability.appends", work=20 * len(entry))
+    text_bytes = int(calls[layout.SIZE].sum())
+    run = kernels("linearizability.appends", work=20 * len(entry) + text_bytes // BYTES_PER_STEP)
     chains = np.full((layout.FIELDS, len(entry)), -1, np.int64)
     run.split_reads(calls, strings.text, bounds, chains)
 

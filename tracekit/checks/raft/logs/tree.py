@@ -127,8 +127,8 @@ class EntryTree:
     def __init__(self, raft: ServerStates) -> None:
         self.raft = raft
         self.recording = Recording(raft)
-        self.loops = kernels("replication.raft", work=raft.sections.work)
         at, self.spans, entries, self.configurations, self.writes = read_changes(self.recording)
+        self.loops = kernels("replication.raft", work=max(raft.sections.work, len(entries)))
         self.nodes, states = self._build_tree(at, self.spans, entries)
         self._indexes = concat(self.nodes[:, DEPTH], -1).astype(raft.narrow)
         self._terms = concat(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
