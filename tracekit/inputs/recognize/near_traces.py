@@ -2,7 +2,8 @@
 
 Anyone's table may have columns named `process` and `kind`. Read as a trace, its ``recv`` rows would
 be skipped and its ``vector_clock`` would go unchecked. A trace with a damaged row, however, must
-stay a trace, so that the damage shows.
+stay a trace, so that the damage shows. A table that also has our `seq` and only our kinds is ours:
+a draft may add fields to it, but never replaces it.
 """
 
 from __future__ import annotations
@@ -17,21 +18,25 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.recognize.choice import NATIVE
 from tracekit.inputs.recognize.detection import GENERIC
-from tracekit.trace.building.assemble import UNKNOWN_KIND
-from tracekit.trace.parquet import MAGIC, open_parquet
-from tracekit.trace.provenance.accounts import UNREAD
+from tracekit.trace.building.assemble import UNKNOWN_KIND, has_own_events
+from tracekit.trace.parquet import MAGIC, UNDECLARED, open_parquet
+from tracekit.trace.provenance.accounts import DRAFTED, UNREAD
 from tracekit.trace.schema import FIELD, Kind
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary import domain_fields, find_field
 
 Outcome = list[Trace] | TracekitError
 ORDERING = {"vclock", "lamport", "message", "time_ns"}
+TABLES = {NATIVE.name, "a table", *GENERIC}
+NOT_DATA = r"column 1$|Unnamed: 0$|__index_level_|tracekit\."
+"""Matches the names of pandas' row numbers, and of the columns that tracekit adds."""
 
 
 def needs_draft(outcome: Outcome) -> bool:
     """Whether a file has no known format, or only resembles a trace."""
     if isinstance(outcome, TracekitError):
-        return outcome.kind is ErrorKind.UNKNOWN_FORMAT or outcome.code in ("TK104", "TK106")
+        is_misread = outcome.code in ("TK104", "TK106") and outcome.kind is not ErrorKind.OWN_SCHEMA
+        return outcome.kind is ErrorKind.UNKNOWN_FORMAT or is_misread
     return any(UNREAD in readers_of(log) or _has_words_of_its_own(log) for log in outcome)
 
 
@@ -41,21 +46,37 @@ def readers_of(log: Trace) -> frozenset[str]:
 
 
 def _has_words_of_its_own(log: Trace) -> bool:
-    if not readers_of(log) & {NATIVE.name, "a table", *GENERIC}:
+    if not readers_of(log) & TABLES:
         return False
     if words := {entry.text for entry in log.set_aside.first if entry.reason == UNKNOWN_KIND}:
         used = [Kind(code).label for code in unique(log.kind)]
         is_slip = any(is_near_miss(kind, word) for kind in used for word in words)
         return not is_slip and all(re.fullmatch(r"[A-Za-z][\w .:-]+", word) for word in words)
     others = log.columns.keys() - FIELD.keys()
-    return (
-        bool(others)
-        and not log.columns.keys() & {"value", "txn"}
-        and not others & domain_fields().keys()
-    )
+    foreign = {name for name in others if not find_field(name) and not re.match(NOT_DATA, name)}
+    if log.columns.keys().isdisjoint({"value", "txn"}) and not any(map(find_field, others)):
+        return bool(foreign or (others and not has_own_events(log)))
+    if not foreign or log.run.claims or not has_own_events(log):
+        return False
+    from tracekit.inputs.recognize.own_tables import may_supply_field
+
+    is_declared = readers_of(log) == {"tracekit-jsonl"} and UNDECLARED not in log.inferred
+    return not is_declared and may_supply_field(log, foreign)
 
 
-def is_better(drafted: Outcome, known: Outcome, file: Path | None = None) -> bool:
+def choose_reading(drafted: Outcome, known: Outcome, file: Path | None = None) -> Outcome:
+    """Returns the better reading of a file, or its own with the fields that the draft adds."""
+    if isinstance(drafted, list) and isinstance(known, list) and len(drafted) == len(known) == 1:
+        is_ours = readers_of(known[0]) <= TABLES and has_own_events(known[0])
+        if is_ours and DRAFTED in readers_of(drafted[0]):
+            from tracekit.inputs.recognize.own_tables import with_drafted_fields
+
+            if (completed := with_drafted_fields(known[0], drafted[0])) is not None:
+                return [completed]
+    return drafted if _is_better(drafted, known, file) else known
+
+
+def _is_better(drafted: Outcome, known: Outcome, file: Path | None) -> bool:
     """Whether a draft gives the checks more events or more fields, and loses none."""
     if isinstance(drafted, TracekitError):
         says_more = drafted.kind is ErrorKind.ALL_IGNORED or drafted.code == "TK205"

@@ -30,7 +30,7 @@ from tracekit.inputs.recognize.drafting import (
     kinds_of,
     logs_in,
 )
-from tracekit.inputs.recognize.near_traces import Outcome, is_better, needs_draft, readers_of
+from tracekit.inputs.recognize.near_traces import Outcome, choose_reading, needs_draft, readers_of
 from tracekit.inputs.whole.one_file import Reader, read_span_files
 from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.inputs.whole.workers import count_tasks, share
@@ -163,7 +163,7 @@ class Logs:
         }
         drafted = self._read_as_drafted(unknown, known, is_asked)
         return outcomes | {
-            p: found for p, found in drafted.items() if is_better(found, outcomes[p], files[p])
+            p: choose_reading(found, outcomes[p], files[p]) for p, found in drafted.items()
         }
 
     def _read_like_the_others(

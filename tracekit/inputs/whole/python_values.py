@@ -24,7 +24,7 @@ from tracekit.inputs.find.paths import find_files
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice
 from tracekit.inputs.recognize.drafting import how_to_save
-from tracekit.inputs.recognize.near_traces import is_better, needs_draft
+from tracekit.inputs.recognize.near_traces import choose_reading, needs_draft
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs
 from tracekit.inputs.whole.one_file import read_file
@@ -191,8 +191,8 @@ def _read_table(columns: dict[str, Values], metadata: Any, choices: Sequence[Cho
         if metadata or not needs_draft([trace]):
             return trace
         with suppress(TracekitError):
-            drafted = _read_own_columns(columns, (INFER,))
-            return drafted if is_better([drafted], [trace]) else trace
+            chosen = choose_reading([_read_own_columns(columns, (INFER,))], [trace])
+            return chosen[0] if isinstance(chosen, list) else trace
         return trace
     return _read_own_columns(columns, choices)
 

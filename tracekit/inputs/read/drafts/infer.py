@@ -47,10 +47,11 @@ from tracekit.inputs.read.mappings.rows.table import FILE, PAIRS, PATH, read_tab
 from tracekit.inputs.read.mappings.shipped import FORMATS
 from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.inputs.read.tables.table import LogTable, Needs
+from tracekit.trace.building.assemble import CORE
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import SkipKind, Trace
-from tracekit.vocabulary import summarize
+from tracekit.vocabulary import find_field, summarize
 
 MAX_BYTES = 1 << 24
 MAX_LINE = 1 << 12
@@ -446,6 +447,8 @@ def _with_layout(
         record_of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files]
     )
     columns = [name for name in paths or table.names() if table.column(name).present.any()]
+    if {*CORE} <= {*columns}:  # The table's own reader keeps these, and a draft would misread them.
+        columns = [name for name in columns if not _is_only_ours(name)]
     table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
     log = LogColumns(
         table=table,
@@ -456,6 +459,10 @@ def _with_layout(
         is_table=layout.kind != "text" and not layout.columns,
     )
     return Writer(log, top, written, about, partial(_unmatched, data, table, layout), arrays)
+
+
+def _is_only_ours(name: str) -> bool:
+    return name == "true_time_ns" or ("." in name and find_field(name) is not None)
 
 
 def _unmatched(data: bytes, table: LogTable, layout: Layout) -> list[str]:

@@ -144,7 +144,7 @@ def _is_data(source: Source) -> bool:
 
 def _bulk_columns(mapping: MappingFile) -> set[str]:
     """Returns the columns that are only parsed as times or lists, or cut up into other columns."""
-    parsed = set()
+    parsed: set[str] = set()
     others = set()
     for source in mapping.sources:
         if source.target in TIME_TARGETS:

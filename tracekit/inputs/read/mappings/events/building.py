@@ -61,7 +61,6 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     columns = _scalar_columns(path, guesses, reader, events)
 
     processes = mapping.processes
-    are_lists = True
     for target in VECTORS:
         if target not in events.columns:
             continue
@@ -70,7 +69,6 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         )
         if target == "vclock":
             inferred += conventions
-            are_lists = not conventions
 
     has_times = "time_ns" in columns or "true_time_ns" in columns
     if "index" not in columns and (mapping.one_recorder or not has_times):
@@ -86,7 +84,7 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
 
     at = str(path)
     naming: NameComponents | None = None if guesses.scope.is_chunked else name_without_doubt
-    if mapping.drafted and "vclock" in columns and are_lists:
+    if mapping.drafted and "vclock" in columns and _are_lists(events.columns["vclock"]):
         # A draft has seen only the start of the log.
         naming = partial(_correct_components, processes, is_chunk=guesses.scope.is_chunked)
         processes = ()
@@ -106,6 +104,12 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     # The values may all be `null`.
     has_values = "value" in events.columns and events.columns["value"].present.any()
     return spell_out_nil(trace) if reader.states_nil or has_values else trace
+
+
+def _are_lists(clocks: Values) -> bool:
+    if isinstance(clocks.distinct, list):
+        return not any(isinstance(clock, dict) for clock in clocks.distinct)
+    return isinstance(clocks.distinct, pa.ListArray)
 
 
 def _correct_components(

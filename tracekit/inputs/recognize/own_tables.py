@@ -1,0 +1,111 @@
+"""Adds what a draft finds in the foreign columns of a table that is otherwise tracekit's own.
+
+    process  seq  kind     true_time_ns  msg_id
+    n1       0    send     10            m1
+
+A draft reads `msg_id` as the message, but knows nothing of `true_time_ns`. So the table is read
+both ways, and only the fields that it lacks are taken from the draft.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from tracekit.base.arrays import Int64
+from tracekit.inputs.read.descriptions.linking.vectors import with_processes
+from tracekit.inputs.read.drafts.guesses import is_named
+from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.trace.building.vectors import VECTORS
+from tracekit.trace.columns import AnyColumn, Column
+from tracekit.trace.join import without_line_order
+from tracekit.trace.provenance.guesses import DRAFT, guesses_among, in_every_reading
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary import find_field
+
+ORDERING = {"message", "peer", "lamport", "time_ns", "carried.lamport", *VECTORS}
+LABELS = {"name", "f"}
+
+
+def may_supply_field(own: Trace, foreign: set[str]) -> bool:
+    """Whether one of some columns is named like a field that a table lacks."""
+    wanted = ["vclock", "lamport", "message", *(["key"] if "f" in own else [])]
+    lacking = [name for name in wanted if name not in own]
+    return any(is_named(name, *lacking) for name in foreign)
+
+
+def with_drafted_fields(own: Trace, drafted: Trace) -> Trace | None:
+    """Returns a table with the fields that its foreign columns supply, which may be none.
+
+    Returns None if the draft has made other events of its rows.
+    """
+    if not _supplied_fields(drafted) - _filled(own) - {"process", "seq", "kind"}:
+        return own
+    if _match_rows(own, drafted) is None:
+        return None
+    return in_every_reading(partial(_add_fields, own), drafted)
+
+
+def _filled(trace: Trace) -> set[str]:
+    return {name for name, column in trace.columns.items() if column.filled.any()}
+
+
+def _supplied_fields(drafted: Trace) -> set[str]:
+    """Returns the fields that a draft takes from columns which are not fields themselves."""
+    supplied = set()
+    for mapping in filter(None, (one.facts.get(DRAFT) for one in guesses_among(drafted.inferred))):
+        labels = [name for name in mapping.layout.templates if not find_field(name)]
+        for source in mapping.sources:
+            if any(labels if path == MEANING else not find_field(path) for path in source.paths):
+                supplied.add(source.target)
+    return supplied
+
+
+def _match_rows(own: Trace, drafted: Trace) -> Int64 | None:
+    """Returns the drafted event of each row, or -1. Returns None unless the two agree."""
+    rows = np.arange(len(own)) if own.kept is None else own.kept
+    own_lines = own.get("line")
+    lines = rows + 1 if own_lines is None else own_lines.array
+    drafted_lines = drafted.get("line")
+    assert drafted_lines is not None, "a mapping gives each event its line"
+    _, here, there = np.intersect1d(lines, drafted_lines.array, return_indices=True)
+    processes = np.array(own.processes)[own.process[here]]
+    drafted_processes = np.array(drafted.processes)[drafted.process[there]]
+    if len(there) < len(drafted) or (processes != drafted_processes).any():
+        return None
+    matches = np.full(len(own), -1)
+    matches[here] = there
+    return matches
+
+
+def _add_fields(own: Trace, drafted: Trace) -> Trace:
+    drafted = without_line_order(drafted)
+    matches = _match_rows(own, drafted)
+    if matches is None:
+        return drafted
+    added = _filled(drafted) - _filled(own) - (set(VECTORS) if "vclock" in own else set())
+    if not added <= {"source", "line", *ORDERING}:  # They go with the draft's words for the events.
+        added |= LABELS & _filled(drafted)
+    if "vclock" in added:
+        processes = list(dict.fromkeys([*drafted.processes, *own.processes]))
+        own = replace(with_processes(own, processes), components=drafted.components)
+    columns = {name: _take(one, matches) for name, one in drafted.columns.items() if name in added}
+    return replace(
+        own,
+        columns={**own.columns, **columns},
+        run=replace(drafted.run, coverage={**drafted.run.coverage, **own.run.coverage}),
+        set_aside=own.set_aside + drafted.set_aside,
+        inferred=(*own.inferred, *drafted.inferred),
+        accounts=drafted.accounts,
+    )
+
+
+def _take(column: AnyColumn, rows: Int64) -> AnyColumn:
+    """Returns some rows of a column. Row -1 has no value."""
+    taken = column.take(np.maximum(rows, 0))
+    is_filled = taken.filled & (rows >= 0)
+    if isinstance(taken, Column) and taken.texts is not None:
+        taken = taken.replace(values=np.where(is_filled, taken.array, -1))
+    return taken.replace(valid=is_filled)
