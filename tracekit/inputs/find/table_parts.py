@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from urllib.parse import unquote
@@ -12,17 +14,15 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import unique
-from tracekit.base.statements import Assumed
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
 from tracekit.inputs.open.text import head_of
+from tracekit.inputs.recognize.choice import Choice
 from tracekit.inputs.recognize.detection import is_declared
-from tracekit.trace.join import without_line_order
 from tracekit.trace.parquet import MAGIC, read_table
 from tracekit.trace.provenance.accounts import Account, Shape
-from tracekit.trace.provenance.guesses import ANY_FIELD, Alternative, Guess, in_every_reading
+from tracekit.trace.provenance.guesses import ANY_FIELD, in_every_reading
 from tracekit.trace.schema import FIELD
-from tracekit.trace.tables.arrow_types import plain
 from tracekit.trace.trace import Trace
 
 NEVER_RECORDINGS = {
@@ -47,13 +47,12 @@ PART = re.compile(
 """Matches the names that programs give to the parts of a table."""
 PARTITION = re.compile(r"([^=]+)=(.*)")
 NO_VALUE = ("__HIVE_DEFAULT_PARTITION__", "NULL")
-SHARED_ORDER = ("index", "time_ns", "time", "timestamp", "ts")
-OWN_ORDER = ("seq", "sequence", "seq_no", "lamport")
-"""Columns that order the rows of all processes, and those of each process."""
 
 
 def parts_of(folder: Path) -> list[Path]:
     """Returns the files of a folder if they are the parts of one table, and otherwise nothing."""
+    if (folder / "_delta_log").is_dir():
+        return _follow_delta_log(folder)
     parts = []
     for part in _parts(folder, partitioned=False):
         if part is None:
@@ -68,6 +67,24 @@ def parts_of(folder: Path) -> list[Path]:
         and is_declared(parts[0])
     )
     return [] if are_runs else parts
+
+
+def _follow_delta_log(folder: Path) -> list[Path]:
+    """Returns the files that a Delta table has added and not removed, or raises TK201."""
+    log = sorted((folder / "_delta_log").iterdir())
+    commits = [file for file in log if re.fullmatch(r"\d+\.json", file.name)]
+    checkpoints = [file for file in log if file.name.endswith(".checkpoint.parquet")]
+    with suppress(ValueError, LookupError, TypeError, AttributeError):  # The log is damaged.
+        actions = read_table(checkpoints[-1]).to_pylist() if int(commits[0].stem) else []
+        actions += [json.loads(line) for file in commits for line in file.read_bytes().splitlines()]
+        last = {(one.get("add") or one.get("remove") or {}).get("path"): one for one in actions}
+        added = [action["add"] for action in last.values() if action.get("add")]
+        hides_rows = any(one.get("deletionVector") or one.get("sidecar") for one in added + actions)
+        if added and not hides_rows:
+            return [folder / unquote(file["path"]) for file in added]
+    frame = f"deltalake.DeltaTable({str(folder)!r}).to_pandas(engine='datafusion')"
+    advice = f"export it in order, as in {frame}.sort_values('time').to_parquet('run.parquet')"
+    raise TracekitError("TK201", "cannot follow the Delta log", at=str(folder), help=advice)
 
 
 def _parts(folder: Path, partitioned: bool) -> Iterator[Path | None]:
@@ -125,16 +142,16 @@ def _partitions(part: Path, folder: Path) -> dict[str, str | None]:
     return {unquote(name[1]): None if name[2] in NO_VALUE else unquote(name[2]) for name in names}
 
 
-def as_file(path: Path) -> Path:
+def as_file(path: Path, choices: Sequence[Choice] = ()) -> Path:
     """Returns a folder of parts as one file, and anything else as it is."""
-    return as_one_file(path, path, parts) if path.is_dir() and (parts := parts_of(path)) else path
+    parts = parts_of(path) if path.is_dir() else []
+    return as_one_file(path, path, parts, choices) if parts else path
 
 
-def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
-    """Puts the parts in a folder together.
-
-    Rows that partitioning has separated are sorted, if a column tells how.
-    """
+def as_one_file(
+    path: Path, folder: Path, parts: Sequence[Path], choices: Sequence[Choice] = ()
+) -> MemoryPath:
+    """Puts the parts in a folder together. Only the files of a rotated log are surely in order."""
     import pyarrow.parquet as pq
 
     tables = [read_table(part) for part in parts]
@@ -150,19 +167,15 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
     for key, values in partition_columns(parts, folder).items():
         if key not in table.column_names:
             table = table.append_column(key, values.take(files))
-    order = np.arange(len(table))
-    note = ""
-    if len({part.parent for part in parts}) > 1 and (column := _ordering(table.schema)):
-        by_column = pa.table({"by": plain(table[column].combine_chunks()), "row": order}).sort_by(
-            "by"
-        )
-        order = np.asarray(by_column["row"])
-        note = f"the rows of all partitions are sorted by `{column}`"
+    names = [Path(*part.parts[len(folder.parts) :]).as_posix() for part in parts]
+    origin = Origin(path.name, names, files, rows, unit="row")
+    if path == folder and len(unique(files)) > 1:
+        from tracekit.inputs.find.part_order import find_roles, order_rows
+
+        table, origin = order_rows(table, origin, find_roles(path, choices))
 
     buffer = pa.BufferOutputStream()
-    pq.write_table(table.take(order), buffer, compression="none")
-    names = [Path(*part.parts[len(folder.parts) :]).as_posix() for part in parts]
-    origin = Origin(path.name, names, files[order], rows[order], note, unit="row")
+    pq.write_table(table, buffer, compression="none")
     return MemoryPath.of_file(path, buffer.getvalue().to_pybytes(), origin)
 
 
@@ -182,54 +195,3 @@ def _typed(values: list[str | None]) -> pa.Array:
         value is None or re.fullmatch(r"-?(0|[1-9][0-9]{0,17})", value) for value in values
     )
     return texts.cast(pa.int64()) if is_number else texts
-
-
-def _ordering(schema: pa.Schema) -> str | None:
-    """Returns the column by which to sort.
-
-    A process's own order matters more than its clock, which may go back.
-    """
-    sortable = {
-        field.name.lower(): field.name for field in schema if not pa.types.is_nested(field.type)
-    }
-    instants = [field.name.lower() for field in schema if pa.types.is_timestamp(field.type)]
-    return next(
-        (
-            sortable[name]
-            for name in ("index", *OWN_ORDER, *SHARED_ORDER, *instants)
-            if name in sortable
-        ),
-        None,
-    )
-
-
-def without_false_order(trace: Trace, file: Path) -> Trace:
-    """Takes back what a reader concluded from an order of rows that only partitioning has made."""
-    origin = file.origin if isinstance(file, MemoryPath) else None
-    if origin is None or origin.unit != "row":
-        return trace
-    folders = pa.array([name.rpartition("/")[0] for name in origin.names]).dictionary_encode()
-    if len(folders.dictionary) < 2:
-        return trace
-
-    line = trace.get("line")
-    rows = np.arange(len(trace)) if trace.kept is None else trace.kept
-    rows = line.array - 1 if line is not None and trace.accounts[-1].reader != "parquet" else rows
-    folder = np.asarray(folders.indices)[origin.files[rows]]
-    process_and_folder = trace.process.astype(np.int64) * len(origin.names) + folder
-    is_split = len(unique(process_and_folder)) > len(unique(trace.process))
-    if is_split and not origin.note:
-        other = Alternative(
-            "they happened in a different order",
-            "the rows of one process are in several partitions",
-            "add a `seq` or `time_ns` column to the table",
-        )
-        guess = Guess(
-            Assumed.READER,
-            "the rows are in the order of the folders",
-            "assumed",
-            other.declare,
-            [other],
-        )
-        trace = replace(trace, inferred=(*trace.inferred, guess))
-    return in_every_reading(without_line_order, trace)

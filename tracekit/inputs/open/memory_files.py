@@ -44,6 +44,7 @@ class Origin:
     note: a sentence about how the lines were obtained.
     unit: what the account counts, if not lines.
     is_unwrapped: whether a wrapper was removed from the lines.
+    ranks: if the parts of a table were merged, the rank of each row's counter or time, or -1.
     """
 
     title: str
@@ -53,6 +54,7 @@ class Origin:
     note: str = ""
     unit: str = ""
     is_unwrapped: bool = False
+    ranks: Int64 | None = None
 
 
 class MemoryPath(VirtualPath):

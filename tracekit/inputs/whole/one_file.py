@@ -16,8 +16,8 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.find.paths import existing, only_recording
-from tracekit.inputs.find.table_parts import as_file, with_missing_parts, without_false_order
-from tracekit.inputs.open.memory_files import with_origin
+from tracekit.inputs.find.table_parts import as_file, with_missing_parts
+from tracekit.inputs.open.memory_files import MemoryPath, with_origin
 from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import (
@@ -111,7 +111,7 @@ def read_file(
 ) -> list[Trace]:
     """Does what `read_traces` does, with the best of some choices or else by the file's content."""
     source = existing(path)
-    file = as_file(source)
+    file = as_file(source, choices)
     if file.is_dir():
         if owner := format_of_folder(file):
             return owner.read(file)
@@ -150,8 +150,12 @@ def _read_logs(file: Path, choices: Sequence[Choice], progress: Progress | None)
         _, traces = read_with_best_choice(file, choices, progress)
     else:
         traces = _read_with(file, choices[0] if choices else None, progress)
+    if isinstance(file, MemoryPath) and file.origin and file.origin.ranks is not None:
+        from tracekit.inputs.find.part_order import without_false_order
+
+        traces = [without_false_order(trace, file.origin, file.origin.ranks) for trace in traces]
     with sharing_results():  # Each run looks for its times in the same text.
-        ordered = [in_real_order(without_false_order(trace, file), file) for trace in traces]
+        ordered = [in_real_order(trace, file) for trace in traces]
     if any(numbers_log_records(account.notes) for trace in traces for account in trace.accounts):
         from tracekit.inputs.find.rotation import JoinedPath
 

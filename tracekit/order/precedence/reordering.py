@@ -109,7 +109,7 @@ def in_no_order(trace: Trace, why: str, *others: Alternative) -> Trace:
 
 def reverse(trace: Trace) -> Trace:
     """Returns a log as if its lines were in the opposite order."""
-    return _rearrange(trace, order_by(-number_lines(trace)))
+    return rearrange(trace, order_by(-number_lines(trace)))
 
 
 def sort_by_time(evidence: Evidence, *, reverses_ties: bool = True) -> Trace:
@@ -118,7 +118,7 @@ def sort_by_time(evidence: Evidence, *, reverses_ties: bool = True) -> Trace:
     above = np.maximum.accumulate(np.where(times.filled, np.arange(len(times)), 0))
     lines = number_lines(evidence.trace)
     order = order_by(times.array[above], -lines if reverses_ties else lines)
-    return _rearrange(by_times(evidence), order)
+    return rearrange(by_times(evidence), order)
 
 
 def number_lines(trace: Trace) -> Int64:
@@ -129,7 +129,8 @@ def number_lines(trace: Trace) -> Int64:
     return np.cumsum(np.diff(line.array, prepend=line.array[:1]) != 0)
 
 
-def _rearrange(trace: Trace, rows: Int64) -> Trace:
+def rearrange(trace: Trace, rows: Int64) -> Trace:
+    """Returns a log as if its events had been written in another order."""
     moved = trace.select(rows)
     columns = dict(moved.columns)
     if has_line_order(trace):
