@@ -15,6 +15,17 @@ from tracekit.trace.schema import FIELD, Field
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.history import describe_step
 
+NAMES = (
+    "peer",
+    "fault.process",
+    "raft.vote",
+    "raft.leader",
+    "lock.holder",
+    "snapshot.channel_from",
+    "snapshot.process",
+)
+"""The columns that name a process."""
+
 
 @cache
 def vocabularies() -> dict[str, Vocabulary]:

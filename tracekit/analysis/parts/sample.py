@@ -16,10 +16,10 @@ from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.base.arrays import Bool, Int64, concat, factorize
 from tracekit.history.operations import client_rows
-from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.order.precedence import real_time
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import OUTCOME_WORD, WEIGHT, Trace
+from tracekit.vocabulary import NAMES
 
 MAX_SORTS = 4096
 """Beyond this many, the sorts of events are no longer told apart by process, and then no longer by

@@ -120,6 +120,16 @@ def without_false_order(trace: Trace, origin: Origin, ranks: Int64) -> Trace:
     if rests_on_row_order(trace) and (np.diff(ranks) <= 0).any():
         trace = in_every_reading(partial(in_no_order, why="they are in several parts"), trace)
     others = [] if trace.numbered else _offer_orders(trace, ranks[rows], sources[rows])
+    streams = combine_codes(writes[origin.files[rows]], trace.process)
+    was_written_otherwise = _falls(combine_codes(origin.files, origin.lines)[rows], streams)
+    if was_written_otherwise and not trace.numbered:
+        as_written = partial(rearrange, trace, order_by(origin.files[rows], origin.lines[rows]))
+        reading = "they are in the order of the parts"
+        others.append(
+            Alternative(
+                reading, "a clock may be set back", ADVICE, as_written, reverses=(VIOLATION,)
+            )
+        )
     guess = Guess(Assumed.READER, "each process's rows are in order", "assumed", ADVICE, others)
     return with_statement(trace, guess) if others else trace
 

@@ -58,7 +58,7 @@ def _has_words_of_its_own(log: Trace) -> bool:
         return bool(foreign or (others and not has_own_events(log)))
     if not foreign or log.run.claims or not has_own_events(log):
         return False
-    from tracekit.inputs.recognize.own_tables import may_supply_field
+    from tracekit.inputs.read.drafts.omissions.own_fields import may_supply_field
 
     is_declared = readers_of(log) == {"tracekit-jsonl"} and UNDECLARED not in log.inferred
     return not is_declared and may_supply_field(log, foreign)
@@ -69,7 +69,7 @@ def choose_reading(drafted: Outcome, known: Outcome, file: Path | None = None) -
     if isinstance(drafted, list) and isinstance(known, list) and len(drafted) == len(known) == 1:
         is_ours = readers_of(known[0]) <= TABLES and has_own_events(known[0])
         if is_ours and DRAFTED in readers_of(drafted[0]):
-            from tracekit.inputs.recognize.own_tables import with_drafted_fields
+            from tracekit.inputs.read.drafts.omissions.own_fields import with_drafted_fields
 
             if (completed := with_drafted_fields(known[0], drafted[0])) is not None:
                 return [completed]

@@ -40,13 +40,9 @@ _NULLS = ("None", "NULL", "null", "nan")
 _BOOLEANS = {"True": True, "true": True, "False": False, "false": False}
 _NUMBER = r"-?(?:0|[1-9]\d{0,99})(?:\.\d*)?(?:e[-+]\d\d)?"
 _SCALAR = re.compile(rf"(?:{_NUMBER}|None|nan|True|False|\.\.\.)")
-_GAP = re.compile(r"[\s,]*")
-_SPACES = re.compile(r"\s*")
-_QUOTED = re.compile(r"""(?s)'((?:[^'\\]|\\.)*+)'|"((?:[^"\\]|\\.)*+)\"""")
-_ESCAPE = re.compile(r"(?s)\\(?:[xuU]((?<=x)\w{2}|(?<=u)\w{4}|\w{8})|(.))")
-_WORD = re.compile(r"""[^,'"\[\](){}]+""")
-_KEY = re.compile(r"""[^,:='"\[\](){}]+""")
-_CLOSING = {"[": "]", "(": ")", "{": "}"}
+_TOKEN = re.compile(r"""(?s)'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+"|[^,'"\[\](){}]+|[^,]""")
+_ESCAPE = re.compile(r"(?s)\\(x\w{2}|u\w{4}|U\w{8}|.)")
+_OPENING = {"]": "[", ")": "(", "}": "{"}
 _ENTRY = re.compile(
     r"""(?:"([^"]+)"|'([^']+)'|(?<![\w.-])([\w.-]{1,200}))\s*(?::|=>?|->)\s*(\d+)"""
 )
@@ -75,76 +71,50 @@ def parse_printed(text: str, read_word: ReadWord = as_scalar) -> Any:
     if read_word is not str or text.startswith('["'):
         with suppress(ValueError):
             return json.loads(text)
-    try:
-        value, end = _parse_brackets(text, 0, read_word)
-    except RecursionError:
-        raise ValueError(text) from None
-    if text[end:].strip():
+
+    # Each bracket that is open has its members so far. Those of a map are keys and values in turn.
+    stack: list[tuple[str, list[Any]]] = [("", [])]
+    for token in _TOKEN.findall(re.sub(r"\bnp\.\w+\(([\w.+-]+)\)", r"\1", text)):
+        bracket, members = stack[-1]
+        if token in _OPENING.values():
+            stack.append((token, []))
+        elif _OPENING.get(token) == bracket:
+            stack.pop()
+            stack[-1][1].append(_as_map(members) if bracket == "{" else members)
+        elif token in (*_OPENING, "'", '"'):
+            raise ValueError(text)
+        elif token.startswith(("'", '"')):
+            members.append(_ESCAPE.sub(_unescape, token[1:-1]))
+        elif bracket == "{" and token.strip():
+            key, bare = re.split("[:=]", token, maxsplit=1)
+            members += [key.strip()] if key.strip() else []
+            members += _read_words(bare, read_word)
+        else:
+            members += _read_words(token, read_word)
+    if len(stack) > 1 or len(stack[0][1]) > 1:
         raise ValueError(text)
-    return value
+    return stack[0][1][0]
 
 
-def _parse_brackets(text: str, start: int, read_word: ReadWord) -> tuple[Any, int]:
-    """Returns the list, tuple or map at a position, and the position after it."""
-    opening = text[start]
-    keys = []
-    members = []
-    position = _match(_GAP, text, start + 1).end()
-    while not text.startswith(_CLOSING[opening], position):
-        if opening == "{":
-            key, position = _parse_key(text, position)
-            keys.append(key)
-        values, position = _parse_members(text, position, read_word)
-        members += values
-        position = _match(_GAP, text, position).end()
-    value = dict(zip(keys, members, strict=True)) if opening == "{" else members
-    return value, position + 1
+def _as_map(members: list[Any]) -> dict[str, Any]:
+    return dict(zip(map(str, members[::2]), members[1::2], strict=True))
 
 
-def _parse_key(text: str, start: int) -> tuple[str, int]:
-    quoted = _QUOTED.match(text, start)
-    key = quoted or _match(_KEY, text, start)
-    if not text.startswith((":", "="), key.end()):
-        raise ValueError(text)
-    name = _unquote(key) if quoted else key[0].strip()
-    return name, _match(_SPACES, text, key.end() + 1).end()
-
-
-def _parse_members(text: str, start: int, read_word: ReadWord) -> tuple[list[Any], int]:
-    """Returns the next member, or several numbers that NumPy has separated by spaces."""
-    if quoted := _QUOTED.match(text, start):
-        return [_unquote(quoted)], quoted.end()
-    if text[start : start + 1] in _CLOSING:
-        value, end = _parse_brackets(text, start, read_word)
-        return [value], end
-
-    bare = _match(_WORD, text, start)
-    if bare[0].startswith(("np.", "array")) and text.startswith("(", bare.end()):
-        arguments, end = _parse_brackets(text, bare.end(), as_scalar_or_string)
-        return arguments[:1], end  # as in np.int64(3) or array([1, 2], dtype=int32)
-    words = bare[0].split()
+def _read_words(bare: str, read_word: ReadWord) -> list[Any]:
+    """Reads text without quotes. It is one string, or numbers that NumPy has put spaces between."""
+    words = bare.split()
     if not all(map(_SCALAR.fullmatch, words)):
-        words = [bare[0].strip()]
+        words = [bare.strip()]
     if "..." in words:
-        raise ValueError(text)
-    return [None if word in _NULLS else read_word(word) for word in words], bare.end()
+        raise ValueError(bare)
+    return [None if word in _NULLS else read_word(word) for word in words]
 
 
-def _match(pattern: re.Pattern[str], text: str, start: int) -> re.Match[str]:
-    match = pattern.match(text, start)
-    if match is None:
-        raise ValueError(text)
-    return match
-
-
-def _unquote(quoted: re.Match[str]) -> str:
-    def unescape(escape: re.Match[str]) -> str:
-        code, letter = escape.groups()
-        if code:
-            return chr(int(code, 16)).encode("utf-8", "replace").decode()
-        return {"n": "\n", "r": "\r", "t": "\t"}.get(letter, letter)
-
-    return _ESCAPE.sub(unescape, quoted[0][1:-1])
+def _unescape(escape: re.Match[str]) -> str:
+    code = escape[1]
+    if len(code) > 1:
+        return chr(int(code[1:], 16)).encode("utf-8", "replace").decode()
+    return {"n": "\n", "r": "\r", "t": "\t"}.get(code, code)
 
 
 def pairs_as_map(value: Any) -> Any:

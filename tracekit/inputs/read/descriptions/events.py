@@ -23,7 +23,6 @@ from tracekit.inputs.parse.times.columns import Times, parse_times
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.fields import Batch
-from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, scatter
 from tracekit.inputs.read.descriptions.outcomes import label_outcomes
@@ -45,6 +44,7 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import OUTCOME_WORD, SAME_LINE
+from tracekit.vocabulary import NAMES
 from tracekit.vocabulary.paxos import BALLOTS, is_no_ballot, split_ballot
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 from tracekit.vocabulary.smr import OF_TERM, UNNAMED

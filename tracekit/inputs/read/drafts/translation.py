@@ -15,7 +15,6 @@ from typing import NamedTuple
 from tracekit.base.spelling import common_prefix
 from tracekit.inputs.parse.times.dates import UNITS
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.language.line import PART
 from tracekit.inputs.read.language.mapping import MappingFile, Source
 from tracekit.inputs.read.language.message_templates import MEANING, Template, compile_template
@@ -23,6 +22,7 @@ from tracekit.inputs.read.language.verbs import IGNORE, find_verb, short_verbs
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.rows.table import FILE, PATH, read_table
 from tracekit.inputs.read.tables.table import LogTable, Needs
+from tracekit.vocabulary import NAMES
 from tracekit.vocabulary.verbs import Verb
 
 SAMPLE = 200

@@ -8,17 +8,6 @@ from collections.abc import Collection
 
 from tracekit.english.absence import find_nobodies
 
-NAMES = (
-    "peer",
-    "fault.process",
-    "raft.vote",
-    "raft.leader",
-    "lock.holder",
-    "snapshot.channel_from",
-    "snapshot.process",
-)
-"""The columns that name a process."""
-
 
 def number_of(name: str) -> int | None:
     """Returns the last number in a name."""

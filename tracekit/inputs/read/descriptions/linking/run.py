@@ -17,7 +17,6 @@ from tracekit.inputs.read.descriptions.doubts.cut_values import settle_cut_value
 from tracekit.inputs.read.descriptions.doubts.shorter_messages import without_shorter_messages
 from tracekit.inputs.read.descriptions.doubts.statuses import settle_statuses
 from tracekit.inputs.read.descriptions.linking.names import (
-    NAMES,
     number_of,
     pattern_of,
     resolve_names,
@@ -38,6 +37,7 @@ from tracekit.trace.provenance.guesses import PASS, Alternative, Guess, in_every
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary import NAMES
 
 
 def link_run(trace: Trace) -> Trace:

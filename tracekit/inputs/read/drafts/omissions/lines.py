@@ -62,7 +62,8 @@ def _with_labels(log: LogColumns, parts: Sequence[Part]) -> pa.Array:
     A table has its labels in the header, so those of its unused columns are appended.
     """
     texts = log.table.texts.cast(pa.string())
-    if parts[0].log.label:  # Parquet gives each row the columns of all other kinds.
+    # Parquet gives each row the columns of all other kinds, and a state may have no vote.
+    if parts[0].log.label or (log.is_table and "raft.vote" in parts[0].columns):
         texts = pc.replace_substring_regex(texts, r'"[^"]*": ?null', "")
     if parts[0].mapping is None or parts[0].mapping.layout.kind != "csv":
         return texts

@@ -8,12 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 
 import orjson
 import pyarrow as pa
 
 from tracekit.base.statements import Assumed, Statement
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
+from tracekit.trace.provenance.guesses import Alternative, Guess
+from tracekit.trace.trace import Trace
 
 UNQUOTED = Statement(
     Assumed.READER, 'the file is a copy of a table, so the value "1" is the number 1 (assumed)'
@@ -33,10 +36,25 @@ def unquote_values(columns: Mapping[str, AnyColumn]) -> dict[str, AnyColumn]:
     return unquoted
 
 
+def doubt_strings(trace: Trace, unquoted: Mapping[str, AnyColumn]) -> Trace:
+    """Lets no verdict rest on the string ``"null"``, if it may be a read that found nothing."""
+    value = unquoted.get("value")
+    if not isinstance(value, Column) or value.code("null") < 0:
+        return trace
+    value = value if trace.kept is None else value.take(trace.kept)
+    copy = replace(trace, columns={**trace.columns, "value": value})
+    advice = "save the table as Parquet or CSV, which keep `value` as it is"
+    reading = "the file is a copy of a table, and they are quoted twice"
+    other = Alternative(reading, 'each holds JSON, such as "null"', advice, lambda: copy)
+    guess = Guess(Assumed.READER, "the values are strings", "assumed", advice, [other])
+    return replace(trace, inferred=(*trace.inferred, guess))
+
+
 def _unquote(column: AnyColumn | None) -> Column:
     if not isinstance(column, Column) or not column.texts or not matching(column.texts, '^"').all():
         raise ValueError("not every value is a string")
-    texts = list(map(orjson.loads, column.texts.to_pylist()))
-    for text in texts:
-        orjson.loads(text)
+    texts = []
+    for quoted in column.texts:
+        texts.append(orjson.loads(quoted.as_py()))
+        orjson.loads(texts[-1])
     return column.replace(texts=pa.array(texts, pa.string()))

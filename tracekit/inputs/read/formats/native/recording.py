@@ -62,7 +62,11 @@ from tracekit.inputs.read.formats.native.json_values import (
     quote,
 )
 from tracekit.inputs.read.formats.native.log_metadata import Metadata, NativeLog
-from tracekit.inputs.read.formats.native.quoted_values import UNQUOTED, unquote_values
+from tracekit.inputs.read.formats.native.quoted_values import (
+    UNQUOTED,
+    doubt_strings,
+    unquote_values,
+)
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.trace.building.assemble import assemble
 from tracekit.trace.building.components import name_without_doubt
@@ -382,11 +386,12 @@ class _FileReader:
         processes, vectors = build_columns(clocks, metadata.processes, columns["process"], at)
         columns |= vectors
         inferred = metadata.inferred
+        unquoted = {} if metadata.sections else unquote_values(columns)
         # Only a copy of a table has clocks that are lists, and no header that names them.
-        is_copy = "vclock" in vectors and not processes and not metadata.sections
-        if is_copy and (unquoted := unquote_values(columns)):
+        if unquoted and "vclock" in vectors and not processes:
             columns |= unquoted
             inferred += (UNQUOTED,)
+            unquoted = {}
         if "value" in columns and "value" not in metadata.columns:
             columns |= value_columns(columns["value"])
         if metadata.typed:
@@ -410,6 +415,8 @@ class _FileReader:
             name_components=name_without_doubt if self.is_whole else None,
         )
         trace = self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=lines)
+        if unquoted and self.is_whole:
+            trace = doubt_strings(trace, unquoted)
         if metadata.typed:
             trace = replace(
                 trace, columns={k: column for k, column in trace.columns.items() if k not in added}

@@ -24,7 +24,7 @@ from tracekit.inputs.parse.numbers import (
     without_separators,
 )
 from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, resolution, zones_of
-from tracekit.inputs.parse.values import Values, are_int64, label
+from tracekit.inputs.parse.values import Values, are_int64, label, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally
 from tracekit.inputs.read.chunk_scope import ChunkScope
@@ -50,14 +50,16 @@ from tracekit.trace.building.printed import (
     parse_printed,
 )
 from tracekit.trace.building.vectors import VECTORS
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, Type
-from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary import NAMES, domain_fields
 from tracekit.vocabulary.paxos import BALLOTS
 
 TIMES = ("time_ns", "true_time_ns")
 TIME_TARGETS = (*TIMES, "start", "end", "duration")
 VALUE_TARGETS = ("value", "argument", "answer")
+IDS = ("process", *NAMES, "message", "snapshot.item")
+"""The fields that must match across columns, although pandas writes ``3.0`` in those with gaps."""
 
 
 class ColumnReader:
@@ -235,6 +237,8 @@ class ColumnReader:
         target = source.target
         if target in TIME_TARGETS or source.unit not in ("", "ns"):
             return self.convert_times(source, values)
+        if target in IDS and values.is_text and matching(values.distinct, r"^-?\d+\.0$").all():
+            values = with_strings(values, pc.utf8_slice_codeunits(values.distinct, 0, -2))
         wanted = type_of(target)
         if target in ("process", "kind", "f"):
             wanted = Type.TEXT

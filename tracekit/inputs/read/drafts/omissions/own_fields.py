@@ -18,6 +18,7 @@ from tracekit.base.arrays import Int64
 from tracekit.inputs.read.descriptions.linking.vectors import with_processes
 from tracekit.inputs.read.drafts.guesses import is_named
 from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.trace.building.assemble import CORE
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import without_line_order
@@ -25,8 +26,8 @@ from tracekit.trace.provenance.guesses import DRAFT, guesses_among, in_every_rea
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import find_field
 
-ORDERING = {"message", "peer", "lamport", "time_ns", "carried.lamport", *VECTORS}
-LABELS = {"name", "f"}
+LINKS = {"message", "peer", "key", "lamport", "time_ns", "carried.lamport", *VECTORS}
+"""The fields that mean the same whatever a draft takes the table to be about."""
 
 
 def may_supply_field(own: Trace, foreign: set[str]) -> bool:
@@ -41,11 +42,17 @@ def with_drafted_fields(own: Trace, drafted: Trace) -> Trace | None:
 
     Returns None if the draft has made other events of its rows.
     """
-    if not _supplied_fields(drafted) - _filled(own) - {"process", "seq", "kind"}:
+    supplied = _supplied_fields(drafted) - _filled(own) - set(CORE)
+    if not supplied:
         return own
-    if _match_rows(own, drafted) is None:
+    if "vclock" in own:  # The two readings may number the components differently.
+        supplied -= set(VECTORS)
+    is_subject = not supplied <= LINKS
+    events = _match_rows(own, drafted)
+    if events is None or (is_subject and np.count_nonzero(events >= 0) < len(drafted)):
         return None
-    return in_every_reading(partial(_add_fields, own), drafted)
+    add = _add_subject if is_subject else partial(_add_fields, supplied)
+    return in_every_reading(partial(add, own), drafted)
 
 
 def _filled(trace: Trace) -> set[str]:
@@ -64,7 +71,7 @@ def _supplied_fields(drafted: Trace) -> set[str]:
 
 
 def _match_rows(own: Trace, drafted: Trace) -> Int64 | None:
-    """Returns the drafted event of each row, or -1. Returns None unless the two agree."""
+    """Returns the first drafted event of each row, or -1. Returns None unless the two agree."""
     rows = np.arange(len(own)) if own.kept is None else own.kept
     own_lines = own.get("line")
     lines = rows + 1 if own_lines is None else own_lines.array
@@ -73,30 +80,38 @@ def _match_rows(own: Trace, drafted: Trace) -> Int64 | None:
     _, here, there = np.intersect1d(lines, drafted_lines.array, return_indices=True)
     processes = np.array(own.processes)[own.process[here]]
     drafted_processes = np.array(drafted.processes)[drafted.process[there]]
-    if len(there) < len(drafted) or (processes != drafted_processes).any():
+    if not len(there) or (processes != drafted_processes).any():
         return None
     matches = np.full(len(own), -1)
     matches[here] = there
     return matches
 
 
-def _add_fields(own: Trace, drafted: Trace) -> Trace:
-    drafted = without_line_order(drafted)
-    matches = _match_rows(own, drafted)
-    if matches is None:
+def _add_fields(names: set[str], own: Trace, drafted: Trace) -> Trace:
+    """Adds some of a draft's fields, and its guesses about them."""
+    events = _match_rows(own, drafted)
+    if events is None:
         return drafted
-    added = _filled(drafted) - _filled(own) - (set(VECTORS) if "vclock" in own else set())
-    if not added <= {"source", "line", *ORDERING}:  # They go with the draft's words for the events.
-        added |= LABELS & _filled(drafted)
-    if "vclock" in added:
+    if "vclock" in names:
         processes = list(dict.fromkeys([*drafted.processes, *own.processes]))
         own = replace(with_processes(own, processes), components=drafted.components)
-    columns = {name: _take(one, matches) for name, one in drafted.columns.items() if name in added}
+    columns = {name: _take(one, events) for name, one in drafted.columns.items() if name in names}
+    guesses = [one for one in guesses_among(drafted.inferred) if one.facts.get("drafted") in names]
     return replace(
         own,
         columns={**own.columns, **columns},
-        run=replace(drafted.run, coverage={**drafted.run.coverage, **own.run.coverage}),
         set_aside=own.set_aside + drafted.set_aside,
+        inferred=(*own.inferred, *guesses),
+    )
+
+
+def _add_subject(own: Trace, drafted: Trace) -> Trace:
+    """Adds all that a table lacks, with the draft's words for its events and all its doubts."""
+    drafted = without_line_order(drafted)
+    lacking = _filled(drafted) - _filled(own) - (set(VECTORS) if "vclock" in own else set())
+    return replace(
+        _add_fields(lacking | {"name", "f"}, own, drafted),
+        run=replace(drafted.run, coverage={**drafted.run.coverage, **own.run.coverage}),
         inferred=(*own.inferred, *drafted.inferred),
         accounts=drafted.accounts,
     )
