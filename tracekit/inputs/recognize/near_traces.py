@@ -22,13 +22,14 @@ from tracekit.trace.building.assemble import UNKNOWN_KIND, has_own_events
 from tracekit.trace.parquet import MAGIC, UNDECLARED, open_parquet
 from tracekit.trace.provenance.accounts import DRAFTED, UNREAD
 from tracekit.trace.schema import FIELD, Kind
+from tracekit.trace.tables.arrow_types import ROW_LABELS
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, find_field
 
 Outcome = list[Trace] | TracekitError
 ORDERING = {"vclock", "lamport", "message", "time_ns"}
 TABLES = {NATIVE.name, "a table", *GENERIC}
-NOT_DATA = r"column 1$|Unnamed: 0$|__index_level_|tracekit\."
+NOT_DATA = rf"column 1$|{ROW_LABELS}|tracekit\."
 """Matches the names of pandas' row numbers, and of the columns that tracekit adds."""
 
 

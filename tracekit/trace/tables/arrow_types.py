@@ -17,6 +17,8 @@ from tracekit.trace.schema import FIELD, REQUIRED
 
 UUID_BYTES = 16
 INSTANTS = ("time_ns", "true_time_ns")
+ROW_LABELS = r"Unnamed: [\d.]+|__index_level_\d+__"
+"""Matches what pandas calls the numbers of a frame's rows once it has saved them."""
 
 
 def schema_spelling(names: Sequence[str], known: Collection[str] = FIELD) -> list[str]:

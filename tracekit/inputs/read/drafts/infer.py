@@ -50,6 +50,7 @@ from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.building.assemble import CORE
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.schema import Kind
+from tracekit.trace.tables.arrow_types import ROW_LABELS
 from tracekit.trace.trace import SkipKind, Trace
 from tracekit.vocabulary import find_field, summarize
 
@@ -446,9 +447,10 @@ def _with_layout(
     table.columns[file] = Values.of(
         record_of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files]
     )
-    columns = [name for name in paths or table.names() if table.column(name).present.any()]
-    if {*CORE} <= {*columns}:  # The table's own reader keeps these, and a draft would misread them.
-        columns = [name for name in columns if not _is_only_ours(name)]
+    names = [name for name in paths or table.names() if not re.fullmatch(ROW_LABELS, name)]
+    columns = [name for name in names if table.column(name).present.any()]
+    if {*CORE} <= {*columns}:
+        columns = _without_own_subject(columns)
     table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
     log = LogColumns(
         table=table,
@@ -461,8 +463,12 @@ def _with_layout(
     return Writer(log, top, written, about, partial(_unmatched, data, table, layout), arrays)
 
 
-def _is_only_ours(name: str) -> bool:
-    return name == "true_time_ns" or ("." in name and find_field(name) is not None)
+def _without_own_subject(columns: list[str]) -> list[str]:
+    """Leaves out what the reader of our own tables keeps, and a draft would misread."""
+    ours = {name for name in columns if "." in name and find_field(name)}
+    if ours:
+        ours.add("name")
+    return [name for name in columns if name not in ours and name != "true_time_ns"]
 
 
 def _unmatched(data: bytes, table: LogTable, layout: Layout) -> list[str]:
@@ -596,7 +602,7 @@ def _parse_layout(written: Sequence[str]) -> Layout:
 
 def _header(lines: Sequence[str]) -> list[str]:
     """Returns the column names if the first line has some and most others have as many cells."""
-    if re.search(r"(?<![A-Za-z_\d])\d\d", lines[0]):  # It is a number, unlike crc32 or p99_ms.
+    if re.search(r"(?<![\w.-])\d\d", lines[0]):  # It is a number, unlike crc32 or p99_ms.
         return []
     delimiter = max(DELIMITERS, key=lines[0].count)
     rows = list(csv.reader(lines, delimiter=delimiter, skipinitialspace=True))
@@ -605,7 +611,7 @@ def _header(lines: Sequence[str]) -> list[str]:
     names = [name.strip() for name in header if name.strip()]
     if len(names) < 2 or len(set(names)) < len(names):
         return []
-    if not all(re.fullmatch(r"[A-Za-z_@#][\w @.()/-]*", name) for name in names):
+    if not all(re.fullmatch(rf"[A-Za-z_@#][\w @.()/-]*|{ROW_LABELS}", name) for name in names):
         return []
 
     like_cells = {re.sub(r"\d+", "0", name) for name in names if re.search(r" |\d\d", name)}

@@ -14,7 +14,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, unique
 from tracekit.inputs.read.descriptions.linking.vectors import with_processes
 from tracekit.inputs.read.drafts.guesses import is_named
 from tracekit.inputs.read.language.message_templates import MEANING
@@ -72,19 +72,27 @@ def _supplied_fields(drafted: Trace) -> set[str]:
 
 def _match_rows(own: Trace, drafted: Trace) -> Int64 | None:
     """Returns the first drafted event of each row, or -1. Returns None unless the two agree."""
+    codes = {name: code for code, name in enumerate(own.processes)}
+    processes = own.process
+    drafted_processes = np.array([codes.get(name, -1) for name in drafted.processes])[
+        drafted.process
+    ]
+    if np.array_equal(processes, drafted_processes):
+        return np.arange(len(own))
+
+    # The draft has left out, split or sorted rows, so only their lines can tell.
     rows = np.arange(len(own)) if own.kept is None else own.kept
-    own_lines = own.get("line")
-    lines = rows + 1 if own_lines is None else own_lines.array
+    own_lines = own.get("line") or Column(rows + 1)
     drafted_lines = drafted.get("line")
-    assert drafted_lines is not None, "a mapping gives each event its line"
-    _, here, there = np.intersect1d(lines, drafted_lines.array, return_indices=True)
-    processes = np.array(own.processes)[own.process[here]]
-    drafted_processes = np.array(drafted.processes)[drafted.process[there]]
-    if not len(there) or (processes != drafted_processes).any():
+    sources = drafted.get("source")
+    assert drafted_lines and sources, "a mapping gives each event its file and line"
+    common, here, there = np.intersect1d(own_lines.array, drafted_lines.array, return_indices=True)
+    is_ambiguous = len(unique(own_lines.array)) < len(own) or len(unique(sources.array)) > 1
+    if is_ambiguous or not len(common) or (processes[here] != drafted_processes[there]).any():
         return None
-    matches = np.full(len(own), -1)
-    matches[here] = there
-    return matches
+    events = np.full(len(own), -1)
+    events[here] = there
+    return events
 
 
 def _add_fields(names: set[str], own: Trace, drafted: Trace) -> Trace:

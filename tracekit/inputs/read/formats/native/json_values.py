@@ -56,6 +56,7 @@ from tracekit.inputs.parse.numbers import (
 )
 from tracekit.kernels.json.json_values import BIG, BOOL, FLOAT, INTEGER, LIST, OBJECT, STRING
 from tracekit.trace.building.printed import as_scalar, parse_printed
+from tracekit.trace.building.steps import parse_printed_steps
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, numbers_of
 from tracekit.trace.schema import Type
 
@@ -349,6 +350,9 @@ class Objects:
         for row, value in enumerate(values):
             if value is None:
                 continue
+            if isinstance(value, str):
+                with suppress(ValueError):
+                    values[row] = value = parse_printed_steps(value)
             is_valid = type(value) is list and all(type(part) in (dict, list) for part in value)
             if not is_valid:
                 self.bad(self.count + row, value)

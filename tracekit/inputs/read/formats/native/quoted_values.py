@@ -37,15 +37,17 @@ def unquote_values(columns: Mapping[str, AnyColumn]) -> dict[str, AnyColumn]:
 
 
 def doubt_strings(trace: Trace, unquoted: Mapping[str, AnyColumn]) -> Trace:
-    """Lets no verdict rest on the string ``"null"``, if it may be a read that found nothing."""
+    """Lets no verdict rest on strings such as ``"null"``, which may be a read that found nothing."""
     value = unquoted.get("value")
-    if not isinstance(value, Column) or value.code("null") < 0:
+    is_suspect = isinstance(value, Column) and matching(value.texts, r"^null$|^\[").any()
+    if not is_suspect and "txn" not in unquoted:
         return trace
-    value = value if trace.kept is None else value.take(trace.kept)
-    copy = replace(trace, columns={**trace.columns, "value": value})
+    rows = slice(None) if trace.kept is None else trace.kept
+    columns = {name: column.take(rows) for name, column in unquoted.items()}
+    copy = replace(trace, columns={**trace.columns, **columns})
     advice = "save the table as Parquet or CSV, which keep `value` as it is"
     reading = "the file is a copy of a table, and they are quoted twice"
-    other = Alternative(reading, 'each holds JSON, such as "null"', advice, lambda: copy)
+    other = Alternative(reading, "each holds JSON", advice, lambda: copy)
     guess = Guess(Assumed.READER, "the values are strings", "assumed", advice, [other])
     return replace(trace, inferred=(*trace.inferred, guess))
 
