@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrow_functions import from_integers
-from tracekit.base.memory import installed, too_large
+from tracekit.base.memory import installed, shared, too_large
 from tracekit.errors import TracekitError
 from tracekit.trace.building.assemble import ROW_REASONS, assemble, limit_columns, validate_columns
 from tracekit.trace.building.cell_types import FindField, field_name
@@ -33,7 +33,7 @@ from tracekit.trace.columns import (
     supported,
 )
 from tracekit.trace.files.output import write_whole
-from tracekit.trace.files.storage import RemotePath, as_path
+from tracekit.trace.files.storage import RemotePath, VirtualPath, as_path
 from tracekit.trace.provenance.accounts import Account, Shape, accounts_from_json
 from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.run import Run
@@ -108,6 +108,22 @@ def read_table(path: Path) -> pa.Table:
 
 def read_encoded_table(path: Path) -> pa.Table:
     """Does the same faster, with dictionary-encoded strings."""
+    if isinstance(path, VirtualPath):  # Files in memory may have the same name.
+        return _read_encoded(path)
+    last = _last_table()
+    if path not in last:
+        last.clear()
+        last[path] = _read_encoded(path)
+    return last[path]
+
+
+@shared
+def _last_table() -> dict[Path, pa.Table]:
+    """Keeps a table that is recognized, then drafted and then read, so that it is loaded once."""
+    return {}
+
+
+def _read_encoded(path: Path) -> pa.Table:
     import pyarrow.compute as pc
 
     with open_parquet(path) as file:

@@ -180,22 +180,27 @@ def parse_plain_clocks(texts: pa.Array) -> pa.Array | None:
     """Parses clocks in bulk, or returns None unless all are plain lists or all are plain maps."""
     present = texts.drop_null()
     if matching(present, PLAIN_LIST).all():
-        for separator in ",;|":
-            texts = pc.replace_substring(texts, separator, " ")
+        texts = _blank_out(texts, b",;|[](){}<>")
         if pc.match_substring(present, ".").true_count:
             texts = pc.replace_substring_regex(texts, r"\.0*", "")
-        numbers = pc.ascii_split_whitespace(pc.ascii_trim(texts, "[](){}<> \t"))
+        numbers = pc.ascii_split_whitespace(pc.ascii_trim_whitespace(texts))
         return numbers.cast(pa.list_(pa.int64()))
     if texts.null_count or not matching(texts, PLAIN_MAP).all():
         return None
 
-    for separator in ":=":
-        texts = pc.replace_substring(texts, separator, ",")
-    cells = pc.split_pattern(texts, ",")
-    words = pc.ascii_trim(cells.flatten(), "{}\"' ")
+    cells = pc.ascii_split_whitespace(pc.ascii_trim(_blank_out(texts, b"{}\"',:="), " "))
+    words = cells.flatten()
     names = words.take(np.arange(0, len(words), 2))
     counts = words.take(np.arange(1, len(words), 2)).cast(pa.int64())
     return pa.MapArray.from_arrays(numbers_of(cells.offsets) // 2, names, counts)
+
+
+def _blank_out(texts: pa.Array, characters: bytes) -> pa.Array:
+    """Replaces some characters by spaces, in a single pass."""
+    valid, offsets, data = texts.buffers()
+    translated = bytes(data or b"").translate(bytes.maketrans(characters, b" " * len(characters)))
+    buffers = [valid, offsets, pa.py_buffer(translated)]
+    return pa.Array.from_buffers(texts.type, len(texts), buffers, offset=texts.offset)
 
 
 def clocks_as_arrow(clocks: list[Clock | None]) -> pa.Array:

@@ -134,7 +134,7 @@ def _needs(mapping: MappingFile) -> Needs:
     paths = [path for source in mapping.sources for path in source.paths]
     verbatim = {path for source in mapping.sources if _is_data(source) for path in source.paths}
     verbatim |= {path for one in mapping.sources if one.target in BALLOTS for path in one.paths}
-    return Needs(paths, _bulk_columns(mapping), verbatim)
+    return Needs(paths, _bulk_columns(mapping), verbatim, _list_columns(mapping))
 
 
 def _is_data(source: Source) -> bool:
@@ -143,18 +143,29 @@ def _is_data(source: Source) -> bool:
 
 
 def _bulk_columns(mapping: MappingFile) -> set[str]:
-    """Returns the columns that are only parsed as times or lists, or cut up into other columns."""
-    parsed: set[str] = set()
-    others = set()
+    """Returns the columns that are only parsed as times, or cut up by templates or into pairs."""
+    times = {
+        path for source in mapping.sources if source.target in TIME_TARGETS for path in source.paths
+    }
+    others = {
+        path
+        for source in mapping.sources
+        if source.target not in TIME_TARGETS
+        for path in source.paths
+    }
+    return set() if mapping.servers else {*times, *mapping.layout.templates, PAIRS} - others
+
+
+def _list_columns(mapping: MappingFile) -> set[str]:
+    """Returns the columns that only give fields their lists, or only need to be filled."""
+    lists = set()
+    others = {*mapping.layout.templates, *(rule.column for rule in mapping.layout.filters)}
     for source in mapping.sources:
-        if source.target in TIME_TARGETS:
-            parsed.update(source.paths)
-        elif _takes_lists(source):
-            parsed.update(source.columns)
-            others.update(set(source.paths) - set(source.columns))
-        else:
-            others.update(path for path in source.paths if source.when.get(path) != ("*",))
-    return set() if mapping.servers else {*parsed, *mapping.layout.templates, PAIRS} - others
+        own = {path for path in source.when if source.when[path] == ("*",)} - set(source.columns)
+        own |= set(source.columns) if _takes_lists(source) else set()
+        lists |= own
+        others |= set(source.paths) - own
+    return set() if mapping.servers else lists - others
 
 
 def _takes_lists(source: Source) -> bool:

@@ -73,8 +73,7 @@ class ArrowTable(LogTable):
             return Values.absent(len(self))
         if names == [path] and (values := self._hand_over(path)) is not None:
             return values
-        is_nested = len(names) == 1 and pa.types.is_nested(table[names[0]].type)
-        if is_nested and path in self.needs.bulk:
+        if path in self.needs.lists and len(names) == 1 and table[names[0]].type.num_fields:
             steps = () if names == [path] else steps_of(path)[1:]
             lists = _as_lists(plain(_in_one_chunk(table[names[0]])), steps)
             if lists is not None:
@@ -102,7 +101,7 @@ class ArrowTable(LogTable):
 
 
 def _as_lists(cells: pa.Array, steps: Sequence[Step]) -> pa.Array | None:
-    """Follows a path such as ``log[].term`` to lists of integers or strings, or to clocks.
+    """Follows a path such as ``log[].term`` to lists, or to clocks as maps.
 
     Returns None if the cells are anything else.
     """
@@ -122,6 +121,8 @@ def _as_lists(cells: pa.Array, steps: Sequence[Step]) -> pa.Array | None:
             return None
 
         members = cells.flatten()
+        if pa.types.is_struct(members.type) and not steps:
+            return cells
         for step in steps[1:]:
             members = pc.struct_field(members, [step.name])
         if is_text(members.type) or _is_number(members):

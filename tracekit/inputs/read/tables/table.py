@@ -27,11 +27,13 @@ class Needs(NamedTuple):
     bulk: those whose codes are never compared; see `Values.of_bulk`.
     verbatim: those that hold recorded data, which keeps the spelling of its numbers and the spaces
         inside its quotes.
+    lists: those that may be Arrow's lists or maps; see `Values.of_lists`.
     """
 
     paths: Sequence[str] = ()
     bulk: Collection[str] = ()
     verbatim: Collection[str] = ()
+    lists: Collection[str] = ()
 
 
 NO_NEEDS = Needs()

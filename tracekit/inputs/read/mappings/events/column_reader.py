@@ -50,7 +50,7 @@ from tracekit.trace.building.printed import (
     parse_printed,
 )
 from tracekit.trace.building.vectors import VECTORS
-from tracekit.trace.columns import matching, numbers_of
+from tracekit.trace.columns import is_list, matching, numbers_of
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, Type
 from tracekit.vocabulary import NAMES, domain_fields
 from tracekit.vocabulary.paxos import BALLOTS
@@ -368,7 +368,7 @@ def _fits(wanted: Type, values: Values) -> bool:
         kinds = set(map(type, members))
         of_texts = wanted is Type.TEXTS and kinds <= {str}
         return of_texts or (wanted is Type.VECTOR and kinds <= {int} and are_int64(members))
-    if pa.types.is_list(values.distinct.type):
+    if is_list(values.distinct.type):
         members = values.distinct.flatten()
         member = {Type.VECTOR: pa.int64(), Type.TEXTS: pa.string()}.get(wanted)
         return bool(member is not None and members.type == member and not members.null_count)
