@@ -81,7 +81,9 @@ class TestMalformed:
         assert code_of(write(tmp_path / "t", {**GOOD, **column}, processes=["a", "b"])) == "TK104"
 
     def test_clocks_without_names_of_components(self, tmp_path: Path) -> None:
-        assert code_of(write(tmp_path / "t", {**GOOD, "vclock": [[1], [1, 1], [2]]})) == "TK106"
+        assert (
+            code_of(write(tmp_path / "t", {**GOOD, "vclock": [[2, 2], [3, 3], [4, 4]]})) == "TK106"
+        )
 
     @pytest.mark.parametrize(
         "metadata",

@@ -124,6 +124,13 @@ def test_a_clock_that_is_set_back_does_not_reorder_a_part() -> None:
     assert tracekit.analyze("run").exit_code == 0
 
 
+def test_a_clock_that_restarts_with_a_numbered_part_accuses_nobody() -> None:
+    Path("run").mkdir()
+    for number, rows in enumerate((elections()[:6], elections()[6:])):
+        pq.write_table(with_times(rows), f"run/part.{number}.parquet")
+    assert tracekit.analyze("run").exit_code == 3
+
+
 def test_shuffled_partitions_are_sorted_on_request() -> None:
     order = random.Random(1).sample(range(12), 12)
     pq.write_to_dataset(with_times(elections()).take(order), "run", ["node"])

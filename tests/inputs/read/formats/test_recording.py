@@ -183,7 +183,7 @@ class TestReading:
     def test_clocks_as_lists_need_names(self, tmp_path: Path) -> None:
         path = tmp_path / "t.jsonl"
         with pytest.raises(TracekitError) as error:
-            read(log(path, event(0, vclock=[1])))
+            read(log(path, event(0, vclock=[1, 1])))
         assert error.value.code == "TK106"
         named = HEAD | {"tracekit.processes": ["n2", "n1"]}
         trace = read(
