@@ -49,7 +49,7 @@ def refuse_container(path: Path, head: bytes) -> None:
         raise TracekitError(
             "TK201", "the file is compressed twice", at=str(path), help="decompress it once"
         )
-    if re.match(BY_COLUMNS, head) and _is_table_by_columns(path):
+    if re.match(BY_COLUMNS, head) and b"\n{" not in head and _is_table_by_columns(path):
         raise TracekitError(
             "TK201",
             "the table is one JSON object, and not an object for each row",
@@ -66,8 +66,8 @@ def _is_table_by_columns(path: Path) -> bool:
         return False
     if table.keys() >= {"columns", "data"}:
         return True
-    first, *others = table.values()
-    return all(isinstance(one, dict) and one.keys() == first.keys() for one in others)
+    keys = {frozenset(one) if isinstance(one, dict) else None for one in table.values()}
+    return len(keys) == 1 and None not in keys
 
 
 def refuse_known_binary(path: Path, head: bytes) -> None:

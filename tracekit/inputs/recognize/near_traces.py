@@ -55,7 +55,7 @@ def _has_words_of_its_own(log: Trace) -> bool:
         return not is_slip and all(re.fullmatch(r"[A-Za-z][\w .:-]+", word) for word in words)
     others = log.columns.keys() - FIELD.keys()
     foreign = {name for name in others if not find_field(name) and not re.match(NOT_DATA, name)}
-    if log.columns.keys().isdisjoint({"value", "txn"}) and not any(map(find_field, others)):
+    if not _has_subject(log):
         return bool(foreign or (others and not has_own_events(log)))
     if not foreign or log.run.claims or not has_own_events(log):
         return False
@@ -65,6 +65,12 @@ def _has_words_of_its_own(log: Trace) -> bool:
     return not is_declared and may_supply_field(log, foreign)
 
 
+def _has_subject(log: Trace) -> bool:
+    """Whether a table has the values of calls, or the fields of a domain."""
+    others = log.columns.keys() - FIELD.keys()
+    return "value" in log or "txn" in log or any(map(find_field, others))
+
+
 def choose_reading(drafted: Outcome, known: Outcome, file: Path | None = None) -> Outcome:
     """Returns the better reading of a file, or its own with the fields that the draft adds."""
     if isinstance(drafted, list) and isinstance(known, list) and len(drafted) == len(known) == 1:
@@ -72,7 +78,10 @@ def choose_reading(drafted: Outcome, known: Outcome, file: Path | None = None) -
         if is_ours and DRAFTED in readers_of(drafted[0]):
             from tracekit.inputs.read.drafts.omissions.own_fields import with_drafted_fields
 
-            if (completed := with_drafted_fields(known[0], drafted[0])) is not None:
+            completed = with_drafted_fields(
+                known[0], drafted[0], has_subject=_has_subject(known[0])
+            )
+            if completed is not None:
                 return [completed]
     return drafted if _is_better(drafted, known, file) else known
 

@@ -23,10 +23,10 @@ from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import without_line_order
 from tracekit.trace.provenance.guesses import DRAFT, guesses_among, in_every_reading
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, has_times
 from tracekit.vocabulary import find_field
 
-LINKS = {"message", "peer", "key", "lamport", "time_ns", "carried.lamport", *VECTORS}
+LINKS = {"message", "peer", "key", "lamport", "carried.lamport", *VECTORS}
 """The fields that mean the same whatever a draft takes the table to be about."""
 
 
@@ -37,22 +37,28 @@ def may_supply_field(own: Trace, foreign: set[str]) -> bool:
     return any(is_named(name, *lacking) for name in foreign)
 
 
-def with_drafted_fields(own: Trace, drafted: Trace) -> Trace | None:
+def with_drafted_fields(own: Trace, drafted: Trace, *, has_subject: bool) -> Trace | None:
     """Returns a table with the fields that its foreign columns supply, which may be none.
 
     Returns None if the draft has made other events of its rows.
+
+    has_subject: whether the table's own fields say what it is about. It then gets only `LINKS`.
     """
+    lacking = _filled(drafted) - _filled(own)
+    if "vclock" in own:  # The two readings may number the components differently.
+        lacking -= set(VECTORS)
     supplied = _supplied_fields(drafted) - _filled(own) - set(CORE)
+    if has_subject:
+        supplied &= lacking & LINKS
     if not supplied:
         return own
-    if "vclock" in own:  # The two readings may number the components differently.
-        supplied -= set(VECTORS)
-    is_subject = not supplied <= LINKS
+
     events = _match_rows(own, drafted)
-    if events is None or (is_subject and np.count_nonzero(events >= 0) < len(drafted)):
-        return None
-    add = _add_subject if is_subject else partial(_add_fields, supplied)
-    return in_every_reading(partial(add, own), drafted)
+    if events is not None and has_subject:
+        return in_every_reading(partial(_add_fields, supplied, own), drafted)
+    if events is not None and np.count_nonzero(events >= 0) == len(drafted):
+        return in_every_reading(partial(_add_subject, lacking, own), drafted)
+    return None
 
 
 def _filled(trace: Trace) -> set[str]:
@@ -74,9 +80,8 @@ def _match_rows(own: Trace, drafted: Trace) -> Int64 | None:
     """Returns the first drafted event of each row, or -1. Returns None unless the two agree."""
     codes = {name: code for code, name in enumerate(own.processes)}
     processes = own.process
-    drafted_processes = np.array([codes.get(name, -1) for name in drafted.processes])[
-        drafted.process
-    ]
+    own_codes = np.array([codes.get(name, -1) for name in drafted.processes])
+    drafted_processes = own_codes[drafted.process]
     if np.array_equal(processes, drafted_processes):
         return np.arange(len(own))
 
@@ -113,10 +118,10 @@ def _add_fields(names: set[str], own: Trace, drafted: Trace) -> Trace:
     )
 
 
-def _add_subject(own: Trace, drafted: Trace) -> Trace:
+def _add_subject(lacking: set[str], own: Trace, drafted: Trace) -> Trace:
     """Adds all that a table lacks, with the draft's words for its events and all its doubts."""
-    drafted = without_line_order(drafted)
-    lacking = _filled(drafted) - _filled(own) - (set(VECTORS) if "vclock" in own else set())
+    if has_times(own.columns):
+        drafted = without_line_order(drafted)
     return replace(
         _add_fields(lacking | {"name", "f"}, own, drafted),
         run=replace(drafted.run, coverage={**drafted.run.coverage, **own.run.coverage}),

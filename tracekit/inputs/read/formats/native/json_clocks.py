@@ -55,9 +55,8 @@ def build_columns(
     for one in clocks.values():
         components = one.components(components, process)
     columns = {name: one.column(components, at) for name, one in clocks.items()}
-    return components, {
-        name: one for name, one in columns.items() if components or one.filled.any()
-    }
+    recorded = {name: one for name, one in columns.items() if components or one.filled.any()}
+    return components, recorded
 
 
 class Clocks:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 import orjson
 import pyarrow as pa
@@ -23,38 +24,41 @@ UNQUOTED = Statement(
 )
 
 
-def unquote_values(columns: Mapping[str, AnyColumn]) -> dict[str, AnyColumn]:
-    """Returns `value` and `txn`, each if all its values are strings that hold JSON."""
+def unquote_values(columns: Mapping[str, AnyColumn], *, is_copy: bool) -> dict[str, AnyColumn]:
+    """Returns `value` and `txn`, each if all its values are strings that hold JSON.
+
+    Unless the file is known to be a copy, one of them must hold null or a list. Others compare
+    alike in both readings.
+    """
+    sign = '^"' if is_copy else r'^"(?:null"|\[)'
     unquoted: dict[str, AnyColumn] = {}
     with suppress(ValueError):
-        unquoted["value"] = _unquote(columns.get("value"))
+        unquoted["value"] = _unquote(columns.get("value"), sign)
     steps = columns.get("txn")
     if isinstance(steps, ListColumn) and not isinstance(steps.items, Column):
         with suppress(ValueError):
-            values = _unquote(steps.items["value"])
+            values = _unquote(steps.items.get("value"), sign)
             unquoted["txn"] = steps.replace(items={**steps.items, "value": values})
     return unquoted
 
 
 def doubt_strings(trace: Trace, unquoted: Mapping[str, AnyColumn]) -> Trace:
     """Lets no verdict rest on strings such as ``"null"``, which may be a read that found nothing."""
-    value = unquoted.get("value")
-    is_suspect = isinstance(value, Column) and matching(value.texts, r"^null$|^\[").any()
-    if not is_suspect and "txn" not in unquoted:
-        return trace
     rows = slice(None) if trace.kept is None else trace.kept
     columns = {name: column.take(rows) for name, column in unquoted.items()}
-    copy = replace(trace, columns={**trace.columns, **columns})
+    as_copy = partial(replace, trace, columns={**trace.columns, **columns})
     advice = "save the table as Parquet or CSV, which keep `value` as it is"
     reading = "the file is a copy of a table, and they are quoted twice"
-    other = Alternative(reading, "each holds JSON", advice, lambda: copy)
+    other = Alternative(reading, "each holds JSON", advice, as_copy)
     guess = Guess(Assumed.READER, "the values are strings", "assumed", advice, [other])
     return replace(trace, inferred=(*trace.inferred, guess))
 
 
-def _unquote(column: AnyColumn | None) -> Column:
-    if not isinstance(column, Column) or not column.texts or not matching(column.texts, '^"').all():
-        raise ValueError("not every value is a string")
+def _unquote(column: AnyColumn | None, sign: str) -> Column:
+    if not isinstance(column, Column) or not column.texts or column.text(0)[:1] != '"':
+        raise ValueError("the values are not strings")
+    if not matching(column.texts, sign).any() or not matching(column.texts, '^"').all():
+        raise ValueError("the values are not quoted twice")
     texts = []
     for quoted in column.texts:
         texts.append(orjson.loads(quoted.as_py()))

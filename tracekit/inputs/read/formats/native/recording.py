@@ -386,12 +386,12 @@ class _FileReader:
         processes, vectors = build_columns(clocks, metadata.processes, columns["process"], at)
         columns |= vectors
         inferred = metadata.inferred
-        unquoted = {} if metadata.sections else unquote_values(columns)
         # Only a copy of a table has clocks that are lists, and no header that names them.
-        if unquoted and "vclock" in vectors and not processes:
+        is_copy = "vclock" in vectors and not processes
+        unquoted = {} if metadata.sections else unquote_values(columns, is_copy=is_copy)
+        if unquoted and is_copy:
             columns |= unquoted
             inferred += (UNQUOTED,)
-            unquoted = {}
         if "value" in columns and "value" not in metadata.columns:
             columns |= value_columns(columns["value"])
         if metadata.typed:
@@ -415,7 +415,7 @@ class _FileReader:
             name_components=name_without_doubt if self.is_whole else None,
         )
         trace = self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=lines)
-        if unquoted and self.is_whole:
+        if unquoted and not is_copy and self.is_whole:
             trace = doubt_strings(trace, unquoted)
         if metadata.typed:
             trace = replace(

@@ -191,7 +191,8 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
     columns = {name: column for of_field in built for name, column in of_field.items()}
     columns.pop(CSV_ESCAPED, None)
-    columns = with_printed_ids(columns, find_field)
+    if not scope.is_chunked:  # Chunks might decide differently.
+        columns = with_printed_ids(columns, find_field)
     pieces = [columns.pop(name) for name in takewhile(columns.__contains__, csv_metadata_columns())]
     if pieces:
         _read_metadata(cast(list[Column], pieces), lines, metadata)

@@ -58,8 +58,6 @@ from tracekit.vocabulary.paxos import BALLOTS
 TIMES = ("time_ns", "true_time_ns")
 TIME_TARGETS = (*TIMES, "start", "end", "duration")
 VALUE_TARGETS = ("value", "argument", "answer")
-IDS = ("process", *NAMES, "message", "snapshot.item")
-"""The fields that must match across columns, although pandas writes ``3.0`` in those with gaps."""
 
 
 class ColumnReader:
@@ -237,7 +235,8 @@ class ColumnReader:
         target = source.target
         if target in TIME_TARGETS or source.unit not in ("", "ns"):
             return self.convert_times(source, values)
-        if target in IDS and values.is_text and matching(values.distinct, r"^-?\d+\.0$").all():
+        is_name = target in ("process", *NAMES) and values.is_text
+        if is_name and matching(values.distinct, r"^-?\d+\.0$").all():  # pandas' ids with gaps
             values = with_strings(values, pc.utf8_slice_codeunits(values.distinct, 0, -2))
         wanted = type_of(target)
         if target in ("process", "kind", "f"):
