@@ -9,7 +9,7 @@ import pyarrow.parquet as pq
 import pytest
 
 import tracekit
-from tests.laws.containers import as_parquet
+from tests.laws.containers import as_csv, as_parquet
 from tests.laws.saving import CLOCK_TRIPS, TRIPS
 from tracekit.trace.parquet import to_table
 
@@ -122,6 +122,13 @@ def test_a_table_with_other_names_keeps_its_verdict(make, is_described, has_bug,
     rows, lines = make(has_bug)
     copy = TRIPS[trip](as_parquet(rows, "run"), "copy")
     assert tracekit.analyze(copy, lines=lines if is_described else None).exit_code == has_bug
+
+
+@pytest.mark.slow
+def test_a_damaged_cell_does_not_make_sentences_of_the_other_logs():
+    rows, _ = whole_logs(has_bug=False)
+    rows[0]["log"] = "<b>lost</b>"
+    assert tracekit.analyze(as_csv(rows, "run")).exit_code == 3
 
 
 @pytest.mark.sweep(quick=1, slow=8)

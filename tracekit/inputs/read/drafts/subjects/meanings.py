@@ -261,7 +261,8 @@ def _is_message(log: LogColumns, path: str) -> bool:
         return False
     if is_named(path, "commit.vote", "client", "error", "contents"):
         return False
-    if log.is_table and all(re.fullmatch(LIST, text) for text in log.examples(path)):
+    examples = log.examples(path) if log.is_table else []
+    if 2 * sum(bool(re.fullmatch(LIST, text)) for text in examples) > len(examples):
         return False
     return _is_prose(log, path) or any(not re.search(r"\d", word) for word in log.words(path))
 
