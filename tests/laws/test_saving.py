@@ -167,6 +167,11 @@ def test_a_column_that_supplies_no_field_does_not_make_a_table_a_guess():
     assert account.reader == "parquet"
 
 
+def test_another_column_may_have_the_kinds_if_all_of_ours_are_internal():
+    columns = {"kind": ["internal"] * 2, "event": ["send", "receive"], "lamport": [3, 1]}
+    assert tracekit.analyze(pa.table(EVENTS | columns)).exit_code == 1
+
+
 def calls(values):
     rows = []
     for number, (f, value) in enumerate(zip(("read", "write", "read"), values, strict=True)):

@@ -19,9 +19,7 @@ from tracekit.base.arrow_functions import from_integers
 from tracekit.base.memory import installed, shared, too_large
 from tracekit.errors import TracekitError
 from tracekit.trace.building.assemble import ROW_REASONS, assemble, limit_columns, validate_columns
-from tracekit.trace.building.cell_types import FindField, field_name
-from tracekit.trace.building.components import name_without_doubt
-from tracekit.trace.building.vectors import VECTORS, NamedClocks
+from tracekit.trace.building.vectors import VECTORS, NamedClocks, field_name
 from tracekit.trace.columns import (
     AnyColumn,
     Column,
@@ -37,7 +35,7 @@ from tracekit.trace.files.storage import RemotePath, VirtualPath, as_path
 from tracekit.trace.provenance.accounts import Account, Shape, accounts_from_json
 from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.run import Run
-from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
+from tracekit.trace.schema import FIELD, REQUIRED, VERSION, FindField, Kind, Type
 from tracekit.trace.tables.arrow_types import (
     as_field,
     as_strings,
@@ -382,7 +380,7 @@ def _assemble(
         inferred=inferred,
         unsigned=unsigned,
         find_field=find_field,
-        name_components=name_without_doubt if total_rows is None else None,
+        is_part=total_rows is not None,
     )
     trace = in_written_order(trace)
     if removed.count:

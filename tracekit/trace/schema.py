@@ -5,6 +5,7 @@ docs/reference/trace-format.md is generated from this definition of the columns.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 
@@ -75,6 +76,9 @@ class Field:
         """Whether its integers are quantities, and not names."""
         return self.type is Type.INT or self.is_ballot
 
+
+FindField = Callable[[str], Field | None]
+"""Returns the field with a name. Those of the domains are not known to this package."""
 
 FIELDS: tuple[Field, ...] = (
     Field("process", Type.TEXT, "The process at which the event happened.", required=True),

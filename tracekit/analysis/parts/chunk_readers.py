@@ -18,7 +18,7 @@ from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.find.table_parts import partition_columns, parts_of
-from tracekit.trace.building.cell_types import field_name
+from tracekit.trace.building.vectors import field_name
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.parquet import damaged, from_rows, open_parquet

@@ -2,9 +2,10 @@
 
 import re
 
-from tracekit.trace.files.kinds import PARQUET
+from tracekit.trace.parquet import MAGIC
 
 AS_CSV = "save the sheet as CSV, and name that file"
+SPREADSHEET = ("a spreadsheet or another office document", AS_CSV)
 BINARIES = (
     (rb"\xd0\xcf\x11\xe0", "an Excel 97 workbook (xls), or another office document", AS_CSV),
     (rb"JEPSEN", "Jepsen's own store (test.jepsen)", "name history.edn, which Jepsen writes to the same folder"),
@@ -26,5 +27,5 @@ BINARIES = (
 def has_signature(start: bytes) -> bool:
     """Whether a file begins like Parquet or one of `BINARIES`."""
     # Archives and binary logs need no entry: runs of zeros in their headers rule out any encoding.
-    signatures = [PARQUET.start, *(signature for signature, _, _ in BINARIES)]
+    signatures = [MAGIC, *(signature for signature, _, _ in BINARIES)]
     return any(re.match(signature, start) for signature in signatures)

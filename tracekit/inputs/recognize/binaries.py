@@ -7,15 +7,12 @@ from pathlib import Path
 
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.compression import compression_of
-from tracekit.inputs.open.signatures import AS_CSV, BINARIES
 from tracekit.inputs.open.text import is_binary, read_text
-from tracekit.inputs.parse.json.records import parse_object
 
 TAR = rb"(?s).{257}ustar[\0 ]"
 ZIP = rb"PK(?:\x03\x04|\x05\x06)"
 OFFICE = ZIP + rb"(?s:.{26})(?:\[Content_Types\]\.xml|_rels/|docProps/|xl/|mimetype)"
 OFFICE_SUFFIXES = (".xlsx", ".xlsm", ".xlsb", ".ods", ".docx", ".numbers")
-SPREADSHEET = ("a spreadsheet or another office document", AS_CSV)
 BY_COLUMNS = rb'\s*\{\s*(?:"[^"]*":\s*\{\s*"\d+":|"\d+":\s*\{|"columns":\s*\[\s*")'
 FRESSIAN = (
     "a history in Fressian",
@@ -61,6 +58,8 @@ def refuse_container(path: Path, head: bytes) -> None:
 
 def _is_table_by_columns(path: Path) -> bool:
     """Whether a file is a frame in pandas' default layout, or in those named index and split."""
+    from tracekit.inputs.parse.json.records import parse_object
+
     table = parse_object(read_text(path))
     if table is None or len(table) < 2:
         return False
@@ -72,6 +71,8 @@ def _is_table_by_columns(path: Path) -> bool:
 
 def refuse_known_binary(path: Path, head: bytes) -> None:
     """Raises TracekitError TK201 if a file is one of `BINARIES`, naming its kind and what to do."""
+    from tracekit.inputs.open.signatures import BINARIES, SPREADSHEET
+
     refuse_container(path, head)
     known = next((entry[1:] for entry in BINARIES if re.match(entry[0], head)), None)
     known = SPREADSHEET if is_office(path, head) else known

@@ -16,13 +16,11 @@ from tracekit.base.threads import parallel_map, slices
 from tracekit.base.words import clean, shorten
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.kernels.engine import kernels
-from tracekit.trace.building.cell_types import FindField, with_field_types, with_listed_clocks
-from tracekit.trace.building.components import describe_components
 from tracekit.trace.building.steps import parse_steps
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.run import Run
-from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
+from tracekit.trace.schema import FIELD, KINDS, REQUIRED, FindField, Type
 from tracekit.trace.trace import SetAside, SetAsides, Trace, process_order
 
 SLICE = 1 << 16
@@ -41,9 +39,6 @@ CORE = ("process", "seq", "kind")
 COMMON_NAMES = ("op", "txn")
 """The fields whose names other programs use for the function and the id of a transaction."""
 
-NameComponents = Callable[[Trace, ListColumn], list[str]]
-"""Returns the process of each component, given the events and their clocks, or nothing."""
-
 
 def assemble(
     columns: Mapping[str, AnyColumn],
@@ -57,7 +52,8 @@ def assemble(
     inferred: tuple[str, ...] = (),
     unsigned: Collection[str] = (),
     find_field: FindField | None = None,
-    name_components: NameComponents | None = None,
+    is_part: bool = False,
+    guessed: Sequence[str] = (),
 ) -> Trace:
     """Validates the columns against the schema and builds the trace. O(n).
 
@@ -65,14 +61,15 @@ def assemble(
     ----------
     columns: under the schema's names, all of the same length. `process` and `kind` are required.
     at: the location to name in errors.
-    processes: the declared order of vector components. If empty, processes are in order of
-        appearance.
+    processes: the declared order of vector components. If empty, the clocks must show it, and
+        without clocks the processes are in order of appearance.
     set_aside: what the caller has already skipped.
     unsigned: the columns that were unsigned in the file, where a negative value here was 2^63 or
         more.
     find_field: given for a table that another tool may have saved. Its cells then get the types of
         their fields, as far as they can.
-    name_components: names the components of vector clocks if `processes` is empty.
+    is_part: whether these are only some rows, whose clocks cannot name the components for all.
+    guessed: the components as a draft has guessed them from the first rows, instead of `processes`.
 
     Raises
     ------
@@ -83,13 +80,15 @@ def assemble(
     processes = list(processes)
     twice_named: list[SetAside] = []
     if find_field:
+        from tracekit.trace.building.cell_types import with_field_types, with_listed_clocks
+
         columns = with_field_types(columns, find_field)
         columns = with_listed_clocks(columns, processes, twice_named, at)
     columns = _with_steps(columns)
     _require(columns, at)
-    if not processes and not _empty_or_absent(columns.get("vclock")):
-        processes = _find_components(columns, at, name_components)
-        inferred += (describe_components(processes),) if find_field else ()
+    if not processes and "vclock" in columns and not _empty(columns["vclock"]):
+        processes, statement = _find_components(columns, at, guessed, is_part=is_part)
+        inferred += () if guessed else (statement,)
 
     log = _SkipLog(columns, path or at)
     process_column = _text(columns["process"])
@@ -144,18 +143,26 @@ def assemble(
 
 
 def _find_components(
-    columns: Mapping[str, AnyColumn], at: str, name_components: NameComponents | None
-) -> list[str]:
-    """Raises TracekitError TK106 unless the clocks show them."""
+    columns: Mapping[str, AnyColumn], at: str, guessed: Sequence[str], *, is_part: bool
+) -> tuple[list[str], str]:
+    """Returns the components and a statement of them. Raises TK106 unless the clocks show them."""
+    from tracekit.trace.building import components
+
     clocks = columns["vclock"]
     assert isinstance(clocks, ListColumn), "the type has been checked"
     events = _bare_events(columns, at)
     clocks = clocks if events.kept is None else clocks.take(events.kept)
-    if name_components and (names := name_components(events, clocks)):
-        return names
-    if name_components:
-        cause = "the clocks do not show which process raises which component"
+    if is_part:
+        names = list(guessed) if components.agree(events, clocks, guessed) else []
+    elif guessed:
+        names = components.name_components(events, clocks, guessed)
     else:
+        names = components.name_without_doubt(events, clocks)
+    if names:
+        return names, components.describe_components(names)
+
+    cause = "the clocks do not show which process raises which component"
+    if is_part:
         cause = "a run that is read in parts, or as it grows, must declare them"
     raise TracekitError(
         "TK106",
@@ -340,10 +347,6 @@ def _empty(column: AnyColumn) -> bool:
     It then fits any type, since writers often do not know an empty column's.
     """
     return not column.filled.any()
-
-
-def _empty_or_absent(column: AnyColumn | None) -> bool:
-    return column is None or _empty(column)
 
 
 def _is_int(column: AnyColumn) -> bool:

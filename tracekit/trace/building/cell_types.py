@@ -7,7 +7,7 @@ Otherwise it stays as it is, for whoever needs it to name its wrong type.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -18,11 +18,8 @@ from tracekit.base.arrays import unique
 from tracekit.base.exact_json import EXACT
 from tracekit.trace.building.vectors import VECTORS, NamedClocks
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, is_list, matching
-from tracekit.trace.schema import FIELD, NEMESIS, Field, Type
+from tracekit.trace.schema import FIELD, NEMESIS, FindField, Type
 from tracekit.trace.trace import SetAside
-
-FindField = Callable[[str], Field | None]
-"""Returns the field with a name. Those of the domains are not known to this package."""
 
 _PARSED_AS = {
     Type.INT: pa.int64(),
@@ -32,11 +29,6 @@ _PARSED_AS = {
 }
 _MISFITS = (ValueError, TypeError, OverflowError, pa.ArrowException)
 _MEMBERS = {Type.VECTOR: Type.INT, Type.TEXTS: Type.TEXT}
-
-
-def field_name(column: str) -> str:
-    """Returns the field that a column belongs to, such as ``vclock`` for ``vclock.n1``."""
-    return next((name for name in VECTORS if column.startswith(f"{name}.")), column)
 
 
 def with_field_types(

@@ -127,6 +127,12 @@ def name_without_doubt(trace: Trace, clocks: ListColumn) -> list[str]:
     return name_components(trace, clocks, ()) if is_last_choice or not unnamed else []
 
 
+def agree(trace: Trace, clocks: ListColumn, names: Sequence[str]) -> bool:
+    """Whether each process that ticks raises the component with its name."""
+    owners = find_owners(trace, clocks, by_receives=False)
+    return owners.items() <= dict(enumerate(names)).items()
+
+
 def describe_components(names: Sequence[str]) -> Statement:
     """Says how the components have been named."""
     return Statement(Assumed.READER, f"the components of vectors are {shorten(listed(names))}")

@@ -29,6 +29,11 @@ MIN_CHECKED = 32 << 20
 """Fewer bytes than this are allocated unchecked, because memory that was freed may hold them."""
 
 
+def field_name(column: str) -> str:
+    """Returns the field that a column belongs to, such as ``vclock`` for ``vclock.n1``."""
+    return next((name for name in VECTORS if column.startswith(f"{name}.")), column)
+
+
 def require_room(size: int, clocks: int, processes: int, at: str | None) -> None:
     """Raises ShortageError unless there are `size` more bytes for a step with some clocks."""
     if size < MIN_CHECKED or can_allocate(size):
@@ -157,7 +162,7 @@ class NamedClocks:
             names = [field.name for field in batch.type]
             lengths = np.where(present, len(names), 0)
             component = np.tile(self._codes_of(names), np.count_nonzero(present))
-            by_member = [_numbers(member) for member in batch.flatten()]
+            by_member = [_numbers(member, self.at) for member in batch.flatten()]
             value = np.stack(by_member, axis=1)[present].reshape(-1)
         else:
             offsets = numbers_of(batch.offsets)
@@ -168,7 +173,7 @@ class NamedClocks:
             component = self._codes_of(named.dictionary.to_pylist())[numbers_of(named.indices)][
                 kept
             ]
-            value = _numbers(batch.items[entries])[kept]
+            value = _numbers(batch.items[entries], self.at)[kept]
             lengths = np.where(present, lengths, 0)
         self.batches.append(Entries(lengths, component, value, present))
 
@@ -207,16 +212,19 @@ class NamedClocks:
         return Entries(lengths, component, value, present).lists(self.at)
 
 
-def _numbers(array: pa.Array) -> Int64:
+def _numbers(array: pa.Array, at: str) -> Int64:
     """Converts to int64, with 0 for nulls.
 
-    Fractions, and values of 2^63 and above, become negative, and so invalid.
+    Values of 2^63 and above become negative, and so invalid. Raises TracekitError TK104 for floats,
+    unless they are the integers that pandas has made floats.
     """
     filled = (array.cast(pa.int64()) if pa.types.is_null(array.type) else array).fill_null(0)
     numbers = numbers_of(filled)
-    if numbers.dtype.kind == "f":  # pandas' integers with gaps
-        is_count = (numbers == np.floor(numbers)) & (np.abs(numbers) < EXACT)
-        numbers = np.where(is_count, numbers, -1)
+    if (
+        numbers.dtype.kind == "f"
+        and not ((np.abs(numbers) < EXACT) & (np.floor(numbers) == numbers)).all()
+    ):
+        raise TracekitError("TK104", "a vector clock has a count that is not an integer", at=at)
     return numbers.astype(np.int64)
 
 

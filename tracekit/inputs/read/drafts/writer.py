@@ -31,6 +31,7 @@ from tracekit.inputs.read.drafts.omissions.arrays import Arrays
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
 from tracekit.inputs.read.drafts.omissions.lines import Omissions
 from tracekit.inputs.read.drafts.parts import Part, Parts
+from tracekit.trace.building.assemble import CORE
 
 SUBJECT_FIELDS = (
     "f",
@@ -106,6 +107,8 @@ class Writer:
 
         understood_per_file = np.bincount(self.file_of_row, main.understood).astype(int)
         unused = unused_columns(self.parts.log, parts) if main.log.is_table else []
+        if set(CORE) <= set(self.parts.log.paths):  # The reader of our own tables uses these.
+            unused = [path for path in unused if path not in CORE]
         return replace(
             main.tables,
             lines=lines,

@@ -18,11 +18,11 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.inputs.read.descriptions.linking.vectors import with_processes
 from tracekit.inputs.read.drafts.guesses import is_named
 from tracekit.inputs.read.language.message_templates import MEANING
-from tracekit.trace.building.assemble import CORE
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import without_line_order
 from tracekit.trace.provenance.guesses import DRAFT, guesses_among, in_every_reading
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, has_times
 from tracekit.vocabulary import find_field
 
@@ -47,7 +47,9 @@ def with_drafted_fields(own: Trace, drafted: Trace, *, has_subject: bool) -> Tra
     lacking = _filled(drafted) - _filled(own)
     if "vclock" in own:  # The two readings may number the components differently.
         lacking -= set(VECTORS)
-    supplied = _supplied_fields(drafted) - _filled(own) - set(CORE)
+    supplied = _supplied_fields(drafted) - _filled(own) - {"process", "seq"}
+    if not own.is_kind(Kind.INTERNAL).all():
+        supplied.discard("kind")
     if has_subject:
         supplied &= lacking & LINKS
     if not supplied:
@@ -122,6 +124,11 @@ def _add_subject(lacking: set[str], own: Trace, drafted: Trace) -> Trace:
     """Adds all that a table lacks, with the draft's words for its events and all its doubts."""
     if has_times(own.columns):
         drafted = without_line_order(drafted)
+    events = _match_rows(own, drafted)
+    if (
+        events is not None and own.is_kind(Kind.INTERNAL).all()
+    ):  # Another column may have the kinds.
+        own = replace(own, kind=np.where(events >= 0, drafted.kind[events], own.kind))
     return replace(
         _add_fields(lacking | {"name", "f"}, own, drafted),
         run=replace(drafted.run, coverage={**drafted.run.coverage, **own.run.coverage}),

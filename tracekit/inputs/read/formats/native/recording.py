@@ -69,7 +69,6 @@ from tracekit.inputs.read.formats.native.quoted_values import (
 )
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.trace.building.assemble import assemble
-from tracekit.trace.building.components import name_without_doubt
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
@@ -412,7 +411,7 @@ class _FileReader:
             complete=metadata.complete,
             inferred=inferred,
             find_field=find_field,
-            name_components=name_without_doubt if self.is_whole else None,
+            is_part=not self.is_whole,
         )
         trace = self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=lines)
         if unquoted and not is_copy and self.is_whole:

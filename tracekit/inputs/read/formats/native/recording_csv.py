@@ -61,7 +61,6 @@ from tracekit.inputs.read.tables.csv_rows import (
 from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.trace.building.assemble import assemble, validate_columns
 from tracekit.trace.building.cell_types import with_printed_ids
-from tracekit.trace.building.components import name_without_doubt
 from tracekit.trace.building.printed import parse_plain_clocks, parse_printed
 from tracekit.trace.building.steps import parse_printed_steps
 from tracekit.trace.building.vectors import VECTORS
@@ -212,7 +211,7 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
         run=metadata.run,
         complete=False,
         find_field=find_field,
-        name_components=None if scope.is_chunked else name_without_doubt,
+        is_part=scope.is_chunked,
     )
     trace = rejects.close(trace, Clues(by_words=True), rows=lines)
     return NativeLog(trace, metadata, lines, has_own_lines, is_closed=False)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -25,14 +24,12 @@ from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, typ
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.cells import are_decimals, as_appended_values, as_names, as_values
-from tracekit.trace.building.assemble import NameComponents, assemble
-from tracekit.trace.building.components import find_owners, name_components, name_without_doubt
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.building.printed import clocks_as_arrow
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import (
     AnyColumn,
     Column,
-    ListColumn,
     from_arrow,
     from_values,
     matching,
@@ -83,19 +80,16 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         run = replace(run, bounds={**run.bounds, "skew_ns": skew_ns})
 
     at = str(path)
-    naming: NameComponents | None = None if guesses.scope.is_chunked else name_without_doubt
-    if mapping.drafted and "vclock" in columns and _are_lists(events.columns["vclock"]):
-        # A draft has seen only the start of the log.
-        naming = partial(_correct_components, processes, is_chunk=guesses.scope.is_chunked)
-        processes = ()
+    is_guessed = mapping.drafted and "vclock" in columns and _are_lists(events.columns["vclock"])
     trace = assemble(
         columns,
         at=at,
         path=at,
-        processes=processes,
+        processes=() if is_guessed else processes,
         run=run,
         inferred=tuple(inferred),
-        name_components=naming,
+        is_part=guesses.scope.is_chunked,
+        guessed=processes,
     )
     if mapping.run.other.get(PRINTED) and not mapping.lines:  # Lines wait for the whole run.
         from tracekit.inputs.read.mappings.events.placeholders import drop_placeholders
@@ -108,18 +102,8 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
 
 def _are_lists(clocks: Values) -> bool:
     if isinstance(clocks.distinct, list):
-        return not any(isinstance(clock, dict) for clock in clocks.distinct)
-    return isinstance(clocks.distinct, pa.ListArray)
-
-
-def _correct_components(
-    drafted: Sequence[str], events: Trace, clocks: ListColumn, *, is_chunk: bool
-) -> list[str]:
-    """Returns the components that all rows show. A chunk can only agree with the draft, or fail."""
-    if not is_chunk:
-        return name_components(events, clocks, drafted)
-    owners = find_owners(events, clocks, by_receives=False)
-    return list(drafted) if owners.items() <= dict(enumerate(drafted)).items() else []
+        return set(map(type, clocks.distinct)) == {list}
+    return isinstance(clocks.distinct, pa.ListArray) and len(clocks.distinct) > 0
 
 
 def _scalar_columns(
