@@ -9,7 +9,9 @@ import pyarrow as pa
 import pytest
 
 from tracekit.errors import TracekitError
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.building.printed import parse_clock, parse_plain_clocks, parse_printed
+from tracekit.trace.columns import from_arrow
 from tracekit.trace.parquet import from_rows, from_table
 from tracekit.vocabulary import find_field
 
@@ -98,6 +100,15 @@ def test_a_part_of_a_run_must_declare_its_components():
     table = pa.Table.from_pylist(gossip(random.Random(0), ["a", "b"]))
     with pytest.raises(TracekitError, match="not named"):
         from_rows(table, "run.parquet", find_field, total_rows=100)
+
+
+def test_a_part_keeps_a_guess_only_if_its_clocks_agree():
+    table = pa.Table.from_pylist(gossip(random.Random(0), ["b", "a"]))
+    columns = {name: from_arrow(table[name]) for name in table.column_names}
+    assert assemble(columns, at="run", guessed=["a", "b"]).processes == ("b", "a")
+    assert assemble(columns, at="run", guessed=["b", "a"], is_part=True).processes == ("b", "a")
+    with pytest.raises(TracekitError, match="not named"):
+        assemble(columns, at="run", guessed=["a", "b"], is_part=True)
 
 
 def test_floats_that_may_have_merged_two_ids_stay_floats():
