@@ -5,6 +5,7 @@ from functools import cache
 
 import pandas as pd
 import pyarrow as pa
+import pyarrow.compute as pc
 import pyarrow.parquet as pq
 import pytest
 
@@ -51,6 +52,18 @@ def test_a_reference_run_keeps_its_verdicts(run, trip):
     table, expected = reference(run)
     pq.write_table(table, "run.parquet")
     assert verdicts((TRIPS | CLOCK_TRIPS)[trip]("run.parquet", "copy")) == expected
+
+
+@pytest.mark.sweep(slow=3)
+@pytest.mark.parametrize("trip", ["pandas Parquet", "pandas CSV", "DuckDB JSON"])
+@pytest.mark.parametrize("run", ["snapshot", "lost channel state", "register"])
+def test_a_file_for_each_process_names_the_components_of_the_others(run, trip):
+    table, expected = reference(run)
+    copies = []
+    for process in table["process"].unique().to_pylist():
+        pq.write_table(table.filter(pc.field("process") == process), "one.parquet")
+        copies.append(TRIPS[trip]("one.parquet", process))
+    assert verdicts(copies) == expected
 
 
 def gossip(has_bug, spell):

@@ -12,13 +12,15 @@ it more often gets it, and the check reports the other.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
+from itertools import filterfalse
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by, unique
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import listed, shorten
-from tracekit.trace.building.vectors import as_matrix, require_room
+from tracekit.trace.building.vectors import COMPONENTS, as_matrix, require_room
 from tracekit.trace.columns import ListColumn
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
@@ -26,6 +28,7 @@ from tracekit.trace.trace import Trace
 SAMPLE = 10_000
 """About this many clocks are compared: the first ones of every process, wherever they are."""
 MIN_PER_PROCESS = 8
+UNNAMED = "component {}"
 
 
 def find_owners(trace: Trace, clocks: ListColumn, *, by_receives: bool = True) -> dict[int, str]:
@@ -114,7 +117,7 @@ def name_components(trace: Trace, clocks: ListColumn, expected: Sequence[str]) -
     candidates = dict.fromkeys([*processes_with_clocks(trace, clocks), *expected])
     others = (name for name in candidates if name not in taken)
     return [
-        owners.get(position) or next(others, f"component {position}") for position in range(width)
+        owners.get(position) or next(others, UNNAMED.format(position)) for position in range(width)
     ]
 
 
@@ -135,4 +138,31 @@ def agree(trace: Trace, clocks: ListColumn, names: Sequence[str]) -> bool:
 
 def describe_components(names: Sequence[str]) -> Statement:
     """Says how the components have been named."""
-    return Statement(Assumed.READER, f"the components of vectors are {shorten(listed(names))}")
+    text = f"the components of vectors are {shorten(listed(names))}"
+    return Statement(Assumed.READER, text, about=COMPONENTS)
+
+
+def share_names(logs: Sequence[Trace]) -> list[Trace]:
+    """Lets the logs of a run, each of which shows only some components, name each other's."""
+    inferring = [log for log in logs if any(map(_is_description, log.inferred))]
+    owners: dict[int, str] = {}
+    for log in inferring:
+        for position, name in enumerate(log.processes[: log.components]):
+            if name != UNNAMED.format(position):
+                owners.setdefault(position, name)
+    width = max(log.components for log in inferring)
+    names = [owners.get(position, UNNAMED.format(position)) for position in range(width)]
+
+    def rename(log: Trace) -> Trace:
+        new = {UNNAMED.format(k): name for k, name in owners.items() if name not in log.processes}
+        coverage = {name: one for name, one in log.run.coverage.items() if name not in new}
+        inferred = (*filterfalse(_is_description, log.inferred), describe_components(names))
+        processes = tuple(new.get(name, name) for name in log.processes)
+        run = replace(log.run, coverage=coverage)
+        return replace(log, processes=processes, run=run, inferred=inferred)
+
+    return [rename(log) if log in inferring else log for log in logs]
+
+
+def _is_description(statement: str) -> bool:
+    return facts_of(statement).get("about") == COMPONENTS

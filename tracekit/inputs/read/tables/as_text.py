@@ -64,7 +64,9 @@ def _find_news(cells: pa.Array, *, by_numbers: bool) -> int:
         row = np.searchsorted(ends, find_inside(cells.flatten()), side="right")
         return int(row) if row < len(cells) else first
 
-    may_be_words = is_text(kind) or (by_numbers and not pa.types.is_nested(kind))
+    may_be_words = is_text(kind) or (
+        by_numbers and not pa.types.is_nested(kind) and kind != pa.float16()
+    )
     if may_be_words and len(cells[:SAMPLE].unique()) <= FEW_WORDS:
         words = cells.unique().drop_null()
         if 0 < len(words) <= FEW_WORDS:
