@@ -58,7 +58,10 @@ def test_a_reference_run_keeps_its_verdicts(run, trip):
 @pytest.mark.parametrize("trip", ["pandas Parquet", "pandas CSV", "DuckDB JSON"])
 @pytest.mark.parametrize("run", ["snapshot", "lost channel state", "register"])
 def test_a_file_for_each_process_names_the_components_of_the_others(run, trip):
-    table, expected = reference(run)
+    table, _ = reference(run)
+    table = table.filter(pc.field("process") != "nemesis")
+    table = table.drop_columns("peer") if run == "register" else table
+    expected = verdicts(table)
     copies = []
     for process in table["process"].unique().to_pylist():
         pq.write_table(table.filter(pc.field("process") == process), "one.parquet")
@@ -146,7 +149,7 @@ def test_a_damaged_cell_does_not_make_sentences_of_the_other_logs():
 
 @pytest.mark.sweep(quick=1, slow=8)
 @pytest.mark.parametrize("trip", TRIPS)
-@pytest.mark.parametrize("run", ["snapshot", "lost channel state"])
+@pytest.mark.parametrize("run", ["snapshot", "lost channel state", "register", "raft"])
 def test_a_foreign_column_adds_a_field_and_changes_no_other(run, trip):
     table, expected = reference(run)
     other_names = {"message": "msg_id", "vclock": "vector_clock"}

@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import concat, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
-from tracekit.trace.building.vectors import COMPONENTS, VECTORS, reorder
+from tracekit.trace.building.vectors import VECTORS, describes_components, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
 from tracekit.trace.origins.subjects import joint_claims, joint_questions
 from tracekit.trace.provenance.accounts import about_whole_run, joint_accounts
@@ -158,7 +158,7 @@ def _with_one_system(traces: Sequence[Trace]) -> list[Trace]:
 def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Trace:
     traces = _disambiguate_sources(_without_own_index(traces))
     traces = keep_digits(traces)
-    if any(_is_about(phrase, COMPONENTS) for trace in traces for phrase in trace.inferred):
+    if any(describes_components(phrase) for trace in traces for phrase in trace.inferred):
         from tracekit.trace.building.components import share_names
 
         traces = share_names(traces)

@@ -11,6 +11,7 @@ from tracekit.base.statements import Assumed
 from tracekit.base.usercode import names_file
 from tracekit.inputs.assemble.aligning import MAX_ZONE_HOURS, on_nearest_days, time_range
 from tracekit.inputs.assemble.series import follow_each_other
+from tracekit.trace.building.vectors import UNNAMED, describes_components
 from tracekit.trace.join import first_seqs
 from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
@@ -158,7 +159,16 @@ def split_by_folder(files: Mapping[Trace, str], depth: int = 0) -> Iterator[list
 
 
 def _recorded_processes(log: Trace) -> frozenset[str]:
-    return log.fragment.covers if log.fragment else frozenset(first_seqs(log)) - {NEMESIS}
+    if log.fragment:
+        return log.fragment.covers
+    recorded = frozenset(first_seqs(log)) - {NEMESIS}
+    if not any(map(describes_components, log.inferred)):
+        return recorded
+    # Other logs know such a process only by its position in their clocks.
+    components = enumerate(log.processes[: log.components])
+    return recorded | {
+        UNNAMED.format(position) for position, name in components if name in recorded
+    }
 
 
 def _mentioned_processes(log: Trace) -> frozenset[str]:

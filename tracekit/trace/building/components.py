@@ -18,9 +18,15 @@ from itertools import filterfalse
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by, unique
-from tracekit.base.statements import Assumed, Statement, facts_of
+from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import listed, shorten
-from tracekit.trace.building.vectors import COMPONENTS, as_matrix, require_room
+from tracekit.trace.building.vectors import (
+    COMPONENTS,
+    UNNAMED,
+    as_matrix,
+    describes_components,
+    require_room,
+)
 from tracekit.trace.columns import ListColumn
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
@@ -28,7 +34,6 @@ from tracekit.trace.trace import Trace
 SAMPLE = 10_000
 """About this many clocks are compared: the first ones of every process, wherever they are."""
 MIN_PER_PROCESS = 8
-UNNAMED = "component {}"
 
 
 def find_owners(trace: Trace, clocks: ListColumn, *, by_receives: bool = True) -> dict[int, str]:
@@ -144,7 +149,7 @@ def describe_components(names: Sequence[str]) -> Statement:
 
 def share_names(logs: Sequence[Trace]) -> list[Trace]:
     """Lets the logs of a run, each of which shows only some components, name each other's."""
-    inferring = [log for log in logs if any(map(_is_description, log.inferred))]
+    inferring = [log for log in logs if any(map(describes_components, log.inferred))]
     owners: dict[int, str] = {}
     for log in inferring:
         for position, name in enumerate(log.processes[: log.components]):
@@ -156,13 +161,9 @@ def share_names(logs: Sequence[Trace]) -> list[Trace]:
     def rename(log: Trace) -> Trace:
         new = {UNNAMED.format(k): name for k, name in owners.items() if name not in log.processes}
         coverage = {name: one for name, one in log.run.coverage.items() if name not in new}
-        inferred = (*filterfalse(_is_description, log.inferred), describe_components(names))
+        inferred = (*filterfalse(describes_components, log.inferred), describe_components(names))
         processes = tuple(new.get(name, name) for name in log.processes)
         run = replace(log.run, coverage=coverage)
         return replace(log, processes=processes, run=run, inferred=inferred)
 
     return [rename(log) if log in inferring else log for log in logs]
-
-
-def _is_description(statement: str) -> bool:
-    return facts_of(statement).get("about") == COMPONENTS

@@ -13,6 +13,7 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.base.exact_json import EXACT
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import ShortageError, can_allocate, too_large
+from tracekit.base.statements import facts_of
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
@@ -25,6 +26,8 @@ VECTORS = ("vclock", "carried.vclock")
 """The columns of vector clocks. Their components are the trace's processes."""
 COMPONENTS = "components"
 """What a statement is about if the clocks themselves have named their components."""
+UNNAMED = "component {}"
+"""The name of a component whose process the clocks do not show."""
 FEWER_CLOCKS = "record message ids instead of vector clocks, or check a shorter run"
 """The advice for clocks that are too large."""
 MIN_CHECKED = 32 << 20
@@ -34,6 +37,11 @@ MIN_CHECKED = 32 << 20
 def field_name(column: str) -> str:
     """Returns the field that a column belongs to, such as ``vclock`` for ``vclock.n1``."""
     return next((name for name in VECTORS if column.startswith(f"{name}.")), column)
+
+
+def describes_components(statement: str) -> bool:
+    """Whether a statement says how the clocks have named their components."""
+    return facts_of(statement).get("about") == COMPONENTS
 
 
 def require_room(size: int, clocks: int, processes: int, at: str | None) -> None:

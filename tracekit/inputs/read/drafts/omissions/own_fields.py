@@ -14,7 +14,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, unique
+from tracekit.base.arrays import Int64, inverse_permutation, order_by, unique
 from tracekit.inputs.read.descriptions.linking.vectors import with_processes
 from tracekit.inputs.read.drafts.guesses import is_named
 from tracekit.inputs.read.language.message_templates import MEANING
@@ -81,21 +81,31 @@ def _supplied_fields(drafted: Trace) -> set[str]:
 def _match_rows(own: Trace, drafted: Trace) -> Int64 | None:
     """Returns the first drafted event of each row, or -1. Returns None unless the two agree."""
     codes = {name: code for code, name in enumerate(own.processes)}
-    processes = own.process
     own_codes = np.array([codes.get(name, -1) for name in drafted.processes])
     drafted_processes = own_codes[drafted.process]
-    if np.array_equal(processes, drafted_processes):
+    if np.array_equal(own.process, drafted_processes):
         return np.arange(len(own))
 
-    # The draft has left out, split or sorted rows, so only their lines can tell.
+    # The draft has left out, split or sorted rows.
     rows = np.arange(len(own)) if own.kept is None else own.kept
-    own_lines = own.get("line") or Column(rows + 1)
-    drafted_lines = drafted.get("line")
+    own_keys = (own.get("line") or Column(rows + 1)).array
+    lines = drafted.get("line")
     sources = drafted.get("source")
-    assert drafted_lines and sources, "a mapping gives each event its file and line"
-    common, here, there = np.intersect1d(own_lines.array, drafted_lines.array, return_indices=True)
-    is_ambiguous = len(unique(own_lines.array)) < len(own) or len(unique(sources.array)) > 1
-    if is_ambiguous or not len(common) or (processes[here] != drafted_processes[there]).any():
+    assert lines and sources, "a mapping gives each event its file and line"
+    drafted_keys = lines.array
+    if len(unique(own_keys)) < len(own) or len(unique(sources.array)) > 1:
+        # Rows share their lines, so match a process's first send with its first send, and so on.
+        own_groups = own.process * len(Kind) + own.kind
+        drafted_groups = drafted_processes * len(Kind) + drafted.kind
+        is_whole = np.isin(own_groups, drafted_groups)
+        if not np.array_equal(np.sort(own_groups[is_whole]), np.sort(drafted_groups)):
+            return None
+        own_keys = np.full(len(own), -1)
+        own_keys[is_whole] = inverse_permutation(order_by(own_groups[is_whole]))
+        drafted_keys = inverse_permutation(order_by(drafted_groups))
+
+    common, here, there = np.intersect1d(own_keys, drafted_keys, return_indices=True)
+    if not len(common) or (own.process[here] != drafted_processes[there]).any():
         return None
     events = np.full(len(own), -1)
     events[here] = there
@@ -115,7 +125,6 @@ def _add_fields(names: set[str], own: Trace, drafted: Trace) -> Trace:
     return replace(
         own,
         columns={**own.columns, **columns},
-        set_aside=own.set_aside + drafted.set_aside,
         inferred=(*own.inferred, *guesses),
     )
 
@@ -133,6 +142,7 @@ def _add_subject(lacking: set[str], own: Trace, drafted: Trace) -> Trace:
         _add_fields(lacking | {"name", "f"}, own, drafted),
         run=replace(drafted.run, coverage={**drafted.run.coverage, **own.run.coverage}),
         inferred=(*own.inferred, *drafted.inferred),
+        set_aside=own.set_aside + drafted.set_aside,
         accounts=drafted.accounts,
     )
 

@@ -16,7 +16,7 @@ import pyarrow as pa
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.naming import SPELLED_OUT
 from tracekit.inputs.read.drafts.guesses import KINDS, has_word, is_named, meaning, words
-from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Strings, inline
+from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, inline
 from tracekit.inputs.read.drafts.prose.messages import COMPONENT
 from tracekit.inputs.read.drafts.subjects.parties import (
     ACTS,
@@ -31,6 +31,7 @@ from tracekit.trace.building.assemble import assemble
 from tracekit.trace.building.components import count_components, find_owners, name_components
 from tracekit.trace.building.printed import parse_clock
 from tracekit.trace.columns import ListColumn, from_values, matching
+from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
 Stamps = Sequence[list[int] | dict[str, int] | None]
@@ -185,12 +186,13 @@ class Clocks:
         grouped_slots = self.log.slots & {path for group in self.groups.values() for path in group}
         single = (path for path in self.log.free() if path not in grouped_slots)
         paths = dict.fromkeys([*single, *objects, *self.groups])
-        return {path: stamps for path in paths if (stamps := self._parse(self.log.cells(path)))}
+        return {path: stamps for path in paths if (stamps := self._parse(path))}
 
-    def _parse(self, cells: Strings) -> Stamps | None:
+    def _parse(self, path: str) -> Stamps | None:
         """Parses a column if it has lists with a number per process or objects keyed by process."""
         parsed: dict[str | None, list[int] | dict[str, int]] = {}
-        names = self.parties.names
+        cells = self.log.cells(path)
+        names = self._processes()
         distinct = dict.fromkeys(filter(None, cells))
         if all(map(str.isdecimal, distinct)):
             return None
@@ -203,11 +205,14 @@ class Clocks:
         if keys := {key for clock in parsed.values() if isinstance(clock, dict) for key in clock}:
             fits = not keys.isdisjoint(names) or bool(self.parties.translation(keys))
         else:
-            fits = any(
-                size >= max(len(names), 2)
-                for size, _ in Counter(map(len, parsed.values())).most_common(1)
-            )
+            sizes = Counter(map(len, parsed.values()))
+            # A list that is named a vector clock may lack its final zeros.
+            size = max(sizes, key=int if is_named(path, "vclock") else sizes.__getitem__, default=0)
+            fits = size >= max(len(names), 2)
         return [parsed.get(cell) for cell in cells] if fits else None
+
+    def _processes(self) -> list[str]:
+        return [name for name in self.parties.names if name != NEMESIS]
 
     def _counts(self) -> dict[str, Stamps]:
         counts: dict[str, Stamps] = {}
@@ -329,13 +334,11 @@ class Clocks:
 
         Each advances its own at every event.
         """
-        parties = self.parties
-        silent = sorted({*filter(None, parties.peer)} - {*parties.names})
+        names = self._processes()
+        silent = sorted({*filter(None, self.parties.peer)} - {*self.parties.names})
         events, clocks = self._as_events(self.vectors)
-        width = count_components(events, clocks)
-        return name_components(
-            events, clocks, [*parties.names, *silent][: max(width, len(parties.names))]
-        )
+        width = max(count_components(events, clocks), len(names))
+        return name_components(events, clocks, [*names, *silent][:width])
 
     def _as_events(self, vectors: Stamps) -> tuple[Trace, ListColumn]:
         """Returns the rows that have a process and a list, and their lists."""
