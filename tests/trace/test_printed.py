@@ -111,6 +111,12 @@ def test_a_part_keeps_a_guess_only_if_its_clocks_agree():
         assemble(columns, at="run", guessed=["a", "b"], is_part=True)
 
 
+def test_a_clock_may_be_a_list_of_keys_and_values():
+    clocks = [[{"key": "a", "value": 1}], None, [{"key": "b", "value": 2}]]
+    trace = from_table(pa.table({"process": [*"aab"], "kind": ["internal"] * 3, "vclock": clocks}))
+    assert [trace.lists("vclock").at(row) for row in range(3)] == [[1], None, [0, 2]]
+
+
 def test_floats_that_may_have_merged_two_ids_stay_floats():
     ids = {"snapshot.id": [1.0, None], "raft.group": [2.0**60, None]}
     trace = from_table(

@@ -185,6 +185,5 @@ def _pairs_as_maps(column: ListColumn) -> pa.Array:
     """Converts lists of a key and a value, which is what polars makes of maps."""
     pairs = column.to_arrow()
     names, counts = pairs.values.flatten()
-    return pa.MapArray.from_arrays(
-        pairs.offsets, names, counts.cast(pa.int64()), mask=pairs.is_null()
-    )
+    maps = pa.MapArray.from_arrays(pairs.offsets, names, counts.cast(pa.int64()))
+    return maps.take(pa.array(np.arange(len(column)), mask=~column.filled))

@@ -112,9 +112,11 @@ def _as_lists(cells: pa.Array, steps: Sequence[Step]) -> pa.Array | None:
     with suppress(pa.ArrowException):
         if pa.types.is_struct(kind) and all(map(_is_number, kind)) and kind.num_fields:
             counts = np.stack([one.cast(pa.int64()).fill_null(0) for one in cells.flatten()], 1)
-            names = pa.array(kind.names).take(np.tile(np.arange(kind.num_fields), len(cells)))
+            names = pa.array([field.name for field in kind])
+            names = names.take(np.tile(np.arange(kind.num_fields), len(cells)))
             offsets = np.arange(len(cells) + 1, dtype=np.int32) * kind.num_fields
-            return pa.MapArray.from_arrays(offsets, names, counts.ravel(), mask=cells.is_null())
+            maps = pa.MapArray.from_arrays(offsets, names, counts.ravel())
+            return maps.take(pa.array(np.arange(len(cells)), mask=numbers_of(cells.is_null())))
         if pa.types.is_map(kind) and not steps and _is_number(kind.item_field):
             return cells.cast(NAMED_CLOCKS)
         if not is_list(kind) or (steps and steps[0].place != EACH):
