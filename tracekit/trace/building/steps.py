@@ -174,7 +174,8 @@ def _step(step: Any) -> dict[str, Any]:
     A malformed one gets an unknown `f`, so that checks count and locate it.
     """
     if isinstance(step, dict):
-        step = [step.get(name) for name in STEP.names] if step.keys() <= set(STEP.names) else None
+        names = [field.name for field in STEP]
+        step = [step.get(name) for name in names] if step.keys() <= set(names) else None
     step = micro_operation(step)
     version = step.get("version", 0) if isinstance(step, dict) else None
     if isinstance(version, int) and not isinstance(version, bool) and abs(version) < 2**63:
