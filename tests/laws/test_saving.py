@@ -45,7 +45,7 @@ def reference(run):
     raise AssertionError(f"no seed decides {run}")
 
 
-@pytest.mark.sweep(quick=2, slow=20)
+@pytest.mark.sweep(slow=22)
 @pytest.mark.parametrize("run", RUNS)
 @pytest.mark.parametrize("trip", [*TRIPS, *CLOCK_TRIPS])
 def test_a_reference_run_keeps_its_verdicts(run, trip):
@@ -124,7 +124,7 @@ def whole_logs(has_bug):
     return [dict(zip(names, state, strict=True)) for state in states], None
 
 
-@pytest.mark.sweep(quick=2, slow=30)
+@pytest.mark.sweep(quick=1, slow=30)
 @pytest.mark.parametrize("trip", TRIPS)
 @pytest.mark.parametrize("has_bug", [False, True])
 @pytest.mark.parametrize(
@@ -147,7 +147,7 @@ def test_a_damaged_cell_does_not_make_sentences_of_the_other_logs():
     assert tracekit.analyze(as_csv(rows, "run")).exit_code == 3
 
 
-@pytest.mark.sweep(quick=1, slow=8)
+@pytest.mark.sweep(slow=9)
 @pytest.mark.parametrize("trip", TRIPS)
 @pytest.mark.parametrize("run", ["snapshot", "lost channel state", "register", "raft"])
 def test_a_foreign_column_adds_a_field_and_changes_no_other(run, trip):

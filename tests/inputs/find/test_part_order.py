@@ -15,7 +15,7 @@ import pytest
 import tracekit
 from tests.inputs.support import events, run
 
-pytestmark = pytest.mark.usefixtures("in_own_folder")
+pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
 
 MESSAGES = ["* => process={node} peer={peer} message={seq}", "event=send => send", "event=recv => receive"]  # fmt: skip
 

@@ -140,6 +140,7 @@ def test_an_ambiguous_comma_never_decides_the_verdict():
         assert run("analyze a.csv --from m.toml")[0] == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reading", ["lines", "mapping", "draft"])
 @pytest.mark.parametrize(
     ("times", "verdict"),
