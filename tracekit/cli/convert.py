@@ -14,7 +14,7 @@ from tracekit.cli.output import emit
 from tracekit.cli.reading_options import from_option, line_option, order_option, repeats_option
 from tracekit.cli.text import read_one, status
 from tracekit.errors import TracekitError, nearest
-from tracekit.inputs.recognize.choice import Choice, with_lines
+from tracekit.inputs.recognize.choice import Choice, corrections_of, with_lines
 
 if TYPE_CHECKING:
     from tracekit.base.arrays import Rows
@@ -108,7 +108,7 @@ def command(
     from tracekit.trace.files.output import require_replaceable
 
     if infer:
-        _print_draft(sources)
+        _print_draft(sources, corrections_of(with_lines((), lines)))
         return
     if not output:
         raise click.UsageError("Missing option '-o' / '--output'.")
@@ -158,7 +158,7 @@ def command(
     emit(f"next: {export.next_step.format(shell.quoted(shell.as_argument(output)))}")
 
 
-def _print_draft(sources: tuple[str, ...]) -> None:
+def _print_draft(sources: tuple[str, ...], corrections: tuple[str, ...]) -> None:
     from tracekit.analysis.converting.saved_drafts import write_mapping
     from tracekit.base.words import clean
     from tracekit.inputs.find.paths import find_files
@@ -169,7 +169,7 @@ def _print_draft(sources: tuple[str, ...]) -> None:
     for error in files.errors.values():
         raise error
     write_for_programs()
-    text, advice = write_mapping(files)
+    text, advice = write_mapping(files, corrections)
     emit(text, format="toml", end="")
     emit(f"note: {advice}", err=True)
     name, first = next(iter(files.paths.items()))

@@ -25,6 +25,7 @@ from tracekit.report.plain_words import (
 )
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import (
+    BY_CELLS,
     DRAFTED,
     NEAR_MISS,
     UNMATCHED,
@@ -119,6 +120,9 @@ def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
         yield clean(f"{use.count:,} × {use.line}")
         if use.understood:
             yield clean(f"    {use.place}  {use.understood}")
+    tables = (one for one in accounts if one.reader == OPTION and one.not_understood)
+    if any(use.basis == BY_CELLS for use in joint_uses(tables)):
+        yield "a verb replaces the whole guess, so only these kinds of rows are read"
     guessed = joint_uses(account for account in accounts if account.reader == DRAFTED)
     if guessed:
         yield "guessed templates:"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import tempfile
 import tomllib
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -47,13 +48,13 @@ COMPLETE = (
 )
 
 
-def write_mapping(files: Files) -> tuple[str, str]:
+def write_mapping(files: Files, corrections: Sequence[str] = ()) -> tuple[str, str]:
     """Returns a mapping, and what to do with it.
 
     Text without a useful draft gets a list of its shapes.
     """
     try:
-        draft = draft_for(files.paths)
+        draft = draft_for(files.paths, corrections)
     except TracekitError as error:
         if error.kind is ErrorKind.UNKNOWN_FORMAT and (table := _list_shapes(files)):
             return table, COMPLETE

@@ -48,8 +48,8 @@ from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.find.table_parts import with_missing_parts
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.recognize.choice import (
-    INFER,
     NATIVE,
+    ByDraft,
     ByMapping,
     Choice,
     WithMapping,
@@ -386,7 +386,7 @@ def _refuse_shared_processes(sample: Trace, logs: Sequence[ScannedLog]) -> None:
 
 
 def _stated(choices: Sequence[Choice]) -> list[Choice]:
-    return [choice for choice in choices if choice != INFER]
+    return [choice for choice in choices if not isinstance(choice, ByDraft)]
 
 
 def _absolute(choice: Choice) -> Choice:

@@ -87,10 +87,16 @@ class ByDraft:
     """A mapping that tracekit drafts.
 
     drafts: the draft of each log, if all the logs of a run have already been drafted together.
+    corrections: the values of ``--line``, if none has a verb that makes an event.
     """
 
-    name = "infer"
     drafts: Mapping[Path, Draft] | None = field(default=None, compare=False)
+    corrections: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """What messages and saved states call this choice."""
+        return ByLines(self.corrections).name if self.corrections else "infer"
 
     def draft_for(self, log: Path) -> Draft | None:
         """Returns the draft that has been made for a log, if any."""
@@ -128,12 +134,12 @@ def restore_choice(name: str) -> Choice:
 
 
 def with_lines(choices: Sequence[Choice], lines: Sequence[str]) -> tuple[Choice, ...]:
-    """Adds the values of ``--line`` to those of ``--from``.
+    """Adds the values of ``--line`` to those of ``--from``. Without a verb, they amend a guess.
 
     Raises
     ------
     TracekitError: TK320 if one of the choices describes lines too; TK2xx if it is a mapping that
-        cannot be read.
+        cannot be read; TK211 for a line that can neither describe nor amend.
     """
     if not lines:
         return tuple(choices)
@@ -147,17 +153,37 @@ def with_lines(choices: Sequence[Choice], lines: Sequence[str]) -> tuple[Choice,
                 found=lines[0],
                 help=f"add this line to the [lines] table in {name}, or leave that mapping out",
             )
-    return (*choices, ByLines(tuple(lines)))
+    if _may_make_events(lines):
+        return (*choices, ByLines(tuple(lines)))
+    from tracekit.inputs.read.language.corrections import parse_corrections
+
+    parse_corrections(lines)
+    others = (choice for choice in choices if choice != INFER)
+    return (*others, ByDraft(corrections=tuple(lines)))
+
+
+def _may_make_events(lines: Sequence[str]) -> bool:
+    from tracekit.inputs.read.language.line import parse_line
+
+    try:
+        return any(parse_line(line).has_events for line in lines)
+    except TracekitError:  # Reading reports it.
+        return True
+
+
+def corrections_of(choices: Iterable[Choice]) -> tuple[str, ...]:
+    """Returns the lines with which some choices amend a guess."""
+    return tuple(line for one in choices if isinstance(one, ByDraft) for line in one.corrections)
 
 
 def as_options(choices: Iterable[Choice]) -> list[str]:
     """Returns the command-line arguments that make these choices."""
     words = []
     for choice in choices:
-        if isinstance(choice, ByLines):
-            for line in choice.lines:
-                words += [OPTION, line]
-        else:
+        lines = choice.lines if isinstance(choice, ByLines) else corrections_of([choice])
+        for line in lines:
+            words += [OPTION, line]
+        if not lines:
             words += ["--from", choice.name]
     return words
 

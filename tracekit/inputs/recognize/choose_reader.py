@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from tracekit.inputs.recognize.binaries import refuse_known_binary
 from tracekit.inputs.recognize.catalog import format_named
-from tracekit.inputs.recognize.choice import INFER, NATIVE, ByDraft, ByFormat, Choice, WithMapping
+from tracekit.inputs.recognize.choice import NATIVE, ByDraft, ByFormat, Choice, WithMapping
 from tracekit.inputs.recognize.detection import own_reader, recognise, unknown_format
 from tracekit.inputs.recognize.drafting import draft_of
 
@@ -39,7 +39,7 @@ def choose_reader(
     if not head:
         raise unknown_format(log, head)
     refuse_known_binary(log, head)
-    return ByDraft({log: draft or draft_of([sample or log])})
+    return ByDraft({log: draft or draft_of([sample or log], corrections=choice.corrections)})
 
 
 def mapping_for(log: Path, choice: Choice | None) -> MappingFile | None:
@@ -55,5 +55,5 @@ def validate_choice(choice: Choice) -> None:
     """Raises TracekitError TK2xx unless a choice is a known format, a valid mapping or a draft."""
     if isinstance(choice, WithMapping):
         choice.load()
-    elif choice not in (NATIVE, INFER):
+    elif choice != NATIVE and not isinstance(choice, ByDraft):
         format_named(choice.name)

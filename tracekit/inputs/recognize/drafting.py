@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tracekit.base import shell
+from tracekit.base.line_options import OPTION
 from tracekit.base.words import clean, listed, shorten
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
@@ -82,6 +83,7 @@ def draft_of(
     echoes: Sequence[str] = (),
     *,
     must_check: bool = False,
+    corrections: Sequence[str] = (),
 ) -> Draft:
     """Drafts one mapping for some of `logs_in`.
 
@@ -89,7 +91,7 @@ def draft_of(
     """
     from tracekit.inputs.read.drafts.infer import draft
 
-    new_draft = draft(logs, about, echoes, must_check=must_check)
+    new_draft = draft(logs, about, echoes, must_check=must_check, corrections=corrections)
     if not any(
         isinstance(log, MemoryPath) and log.origin and log.origin.is_unwrapped for log in logs
     ):
@@ -104,6 +106,7 @@ def kinds_of(
     known: Mapping[Trace, Path] | None = None,
     *,
     must_check: bool = False,
+    corrections: Sequence[str] = (),
 ) -> Kinds:
     """Tells apart some of `logs_in`. known: the run's other logs, each with its file.
 
@@ -111,7 +114,8 @@ def kinds_of(
     """
     from tracekit.inputs.recognize.kinds_of_logs import Kinds
 
-    return Kinds(logs, partial(draft_of, about=about, must_check=must_check), known or {})
+    draft = partial(draft_of, about=about, must_check=must_check, corrections=corrections)
+    return Kinds(logs, draft, known or {})
 
 
 def draft_by_kind(logs: Sequence[Path]) -> Mapping[Path, Draft]:
@@ -144,10 +148,10 @@ def describe_unused(drafts: Collection[Draft]) -> list[str]:
     return notes
 
 
-def how_to_save(arguments: Sequence[str]) -> str:
+def how_to_save(arguments: Sequence[str], corrections: Sequence[str] = ()) -> str:
     """Says how to save the draft for some files."""
     name = Path(arguments[0]).name.partition(".")[0].strip("-") or "log"
-    infer = shell.command(
-        "convert", *shell.inputs(arguments if len(arguments) <= 5 else ["FILES"]), "--infer"
-    )
+    files = shell.inputs(arguments if len(arguments) <= 5 else ["FILES"])
+    options = (word for line in corrections for word in (OPTION, line))
+    infer = shell.command("convert", *files, *options, "--infer")
     return f"to review or edit the drafted mapping: {infer} > {shell.quoted(f'{name}.toml')}"

@@ -20,7 +20,7 @@ from tracekit.inputs.find.paths import existing
 from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.recognize.catalog import find_format
-from tracekit.inputs.recognize.choice import INFER, ByDraft, ByFormat, Choice
+from tracekit.inputs.recognize.choice import ByDraft, ByFormat, Choice, corrections_of
 from tracekit.inputs.recognize.detection import is_declared
 from tracekit.inputs.recognize.drafting import (
     describe_unused,
@@ -135,8 +135,8 @@ class Logs:
 
     @sharing_results()  # A file is recognized again before it is drafted.
     def _read_each(self, files: Mapping[Paths, Path]) -> dict[Paths, Outcome]:
-        stated = [choice for choice in self.choices if choice != INFER]
-        is_asked = INFER in self.choices
+        stated = [choice for choice in self.choices if not isinstance(choice, ByDraft)]
+        is_asked = len(stated) < len(self.choices)
         outcomes = dict(zip(files, self._try_each(list(files.values()), stated), strict=True))
         known = {log: files[paths] for paths, log in _single_logs(outcomes).items()}
         if stated:
@@ -240,7 +240,8 @@ class Logs:
         self, files: Mapping[Paths, Path], known: Mapping[Trace, Path], is_asked: bool
     ) -> dict[Paths, Outcome]:
         logs_of = {paths: _logs_to_draft(file, is_asked) for paths, file in files.items()}
-        is_fallback = is_asked and len(self.choices) > 1
+        corrections = corrections_of(self.choices)
+        is_fallback = (is_asked and len(self.choices) > 1) or bool(corrections)
         if not any(logs_of.values()) and not is_fallback:
             return {}
         from tracekit.inputs.recognize.kinds_of_logs import NO_EVENTS
@@ -249,7 +250,9 @@ class Logs:
         redrafted = {files[paths] for paths, logs in logs_of.items() if logs}
         known = {log: file for log, file in known.items() if file not in redrafted}
         all_logs = [log for logs in logs_of.values() for log in logs]
-        kinds = kinds_of(all_logs, self.about, known, must_check=not is_asked)
+        kinds = kinds_of(
+            all_logs, self.about, known, must_check=not is_asked, corrections=corrections
+        )
         drafts = {log: one for log, one in kinds.drafts().items() if is_asked or one.checkable}
         drafts_of = {
             paths: {drafts[log] for log in logs if log in drafts} for paths, logs in logs_of.items()
@@ -266,9 +269,9 @@ class Logs:
                 alike = [other for other in files if drafts_of[other] == drafts_of[paths]]
                 notes = [
                     *describe_unused(drafts_of[paths]),
-                    how_to_save([path for other in alike for path in other]),
+                    how_to_save([path for other in alike for path in other], corrections),
                 ]
-                outcome = self._try(files[paths], (ByDraft(drafts),))
+                outcome = self._try(files[paths], (ByDraft(drafts, corrections),))
                 if isinstance(outcome, list):
                     outcome = [_with_notes(trace, notes) for trace in outcome]
                     outcome = [kinds.servers.doubt_calls(trace, logs) for trace in outcome]
@@ -427,7 +430,7 @@ class Logs:
         return replace(trace, inferred=(*trace.inferred, guess))
 
 
-def draft_for(files: Mapping[str, Path]) -> Draft:
+def draft_for(files: Mapping[str, Path], corrections: Sequence[str] = ()) -> Draft:
     """Drafts one mapping for some files, as reading them does.
 
     Raises TracekitError TK210 if they need several.
@@ -443,7 +446,7 @@ def draft_for(files: Mapping[str, Path]) -> Draft:
     whole = [*(log.joined() for log in rotated), *map(as_file, whole)]
     logs = [log for file in whole for log in logs_in(file)]
     servers = kinds_of(logs).servers.certain
-    return draft_of([log for log in logs if log not in servers] or whole)
+    return draft_of([log for log in logs if log not in servers] or whole, corrections=corrections)
 
 
 def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:
@@ -508,8 +511,5 @@ def _is_undecoded(outcome: Outcome) -> bool:
 
 
 def _with_notes(log: Trace, notes: Sequence[str]) -> Trace:
-    accounts = (
-        replace(one, notes=(*one.notes, *notes)) if one.reader == DRAFTED else one
-        for one in log.accounts
-    )
+    accounts = (one.with_notes(notes) if one.reader == DRAFTED else one for one in log.accounts)
     return replace(log, accounts=tuple(accounts))

@@ -30,16 +30,18 @@ from tracekit.inputs.recognize.catalog import format_of_folder
 from tracekit.inputs.recognize.choice import (
     INFER,
     NATIVE,
-    ByLines,
+    ByDraft,
     ByMapping,
     Choice,
     WithMapping,
     find_function,
     has_lines,
     parse_choices,
+    with_lines,
 )
 from tracekit.inputs.recognize.choose_reader import mapping_for, validate_choice
 from tracekit.inputs.recognize.detection import is_trace, recognise
+from tracekit.inputs.recognize.drafting import logs_in
 from tracekit.inputs.whole.one_log import (
     read_log,
     recorded_fields,
@@ -101,9 +103,7 @@ def read_traces(
 def choices_of(format: str | Sequence[str] | None, lines: Lines | None) -> tuple[Choice, ...]:
     """Returns the ways of reading that the parameters of `read_traces` allow."""
     choices = parse_choices([format] if isinstance(format, str) else format or ())
-    if described := as_lines(lines):
-        choices = (*choices, ByLines(tuple(described)))
-    return choices
+    return (*choices, *with_lines((), as_lines(lines)))
 
 
 def read_file(
@@ -205,6 +205,11 @@ def _with_uses(trace: Trace, uses: tuple[TemplateUse, ...]) -> Trace:
 def _read_with(file: Path, choice: Choice | None, progress: Progress | None) -> list[Trace]:
     head = head_of(file)
     is_parquet = head.startswith(MAGIC)
+    is_corrected = isinstance(choice, ByDraft) and choice.corrections and not choice.draft_for(file)
+    if is_corrected and head and not logs_in(file):
+        from tracekit.inputs.read.language.corrections import not_a_table
+
+        raise not_a_table(file)
     if choice == NATIVE or (is_parquet and _is_native(file, choice)):
         traces = [read_parquet(file, progress=progress, find_field=find_field)]
     elif is_parquet and not _maps_spans(choice):

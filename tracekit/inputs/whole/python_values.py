@@ -22,7 +22,7 @@ from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.find.paths import find_files
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice
+from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice, corrections_of
 from tracekit.inputs.recognize.drafting import how_to_save
 from tracekit.inputs.recognize.near_traces import choose_reading, needs_draft
 from tracekit.inputs.settings import Settings
@@ -247,10 +247,12 @@ def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) 
     )
     if logs:
         trace = next(iter(logs))
+        corrections = corrections_of(choices)
+        how_to_save_file = how_to_save(["table.parquet"], corrections)
         notes = {
             how_to_save(
-                ["table"]
-            ): f"{how_to_save(['table.parquet'])}, after saving the table as that file"
+                ["table"], corrections
+            ): f"{how_to_save_file}, after saving the table as that file"
         }
         accounts = (
             replace(one, notes=tuple(notes.get(note, note) for note in one.notes))

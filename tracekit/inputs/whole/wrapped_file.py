@@ -32,7 +32,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.formats.tracing.span_files import merge_traced
 from tracekit.inputs.recognize.catalog import format_named
-from tracekit.inputs.recognize.choice import INFER, ByDraft, Choice, WithMapping
+from tracekit.inputs.recognize.choice import ByDraft, Choice, WithMapping
 from tracekit.inputs.recognize.detection import own_reader, recognise
 from tracekit.inputs.recognize.drafting import draft_by_kind, unknown_sources
 from tracekit.inputs.whole.one_log import (
@@ -69,7 +69,7 @@ def read_wrapped(path: Path, choice: Choice | None) -> list[Trace]:
     if traces := _by_content(Unwrapped(path), choice):
         return traces
     if isinstance(choice, ByDraft):  # Its drafts are for the lines without the wrapper.
-        choice = INFER
+        choice = replace(choice, drafts=None)
     return list(map(without_repetitions, read_log(path, choice)))
 
 
@@ -116,7 +116,7 @@ def _by_content(unwrapped: Unwrapped, choice: Choice | None) -> list[Trace]:
 
 
 def _format_of(unwrapped: Unwrapped, source: str, choice: Choice | None) -> str:
-    if choice and choice != INFER:
+    if choice and not isinstance(choice, ByDraft):
         return choice.name
     for with_times in (False, True) if unwrapped.adds_times else (False,):
         log = unwrapped.log([source], with_times=with_times)

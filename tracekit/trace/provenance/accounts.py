@@ -158,6 +158,10 @@ class Account:
     run_bounds: tuple[int, ...] = field(default=(), kw_only=True, compare=False)
     is_converted: bool = field(default=False, kw_only=True, compare=False)
 
+    def with_notes(self, notes: Iterable[str]) -> Account:
+        """Returns the account with some more notes."""
+        return replace(self, notes=(*self.notes, *notes))
+
     @property
     def is_described(self) -> bool:
         """Whether the user has said which lines matter."""

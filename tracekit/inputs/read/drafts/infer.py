@@ -38,10 +38,13 @@ from tracekit.inputs.read.drafts.guesses import listed as word_list
 from tracekit.inputs.read.drafts.layout import JSON, columns_of, keys_of, patterns_of
 from tracekit.inputs.read.drafts.log_columns import LogColumns, best_of, inline
 from tracekit.inputs.read.drafts.omissions.arrays import Arrays
-from tracekit.inputs.read.drafts.writer import Writer
+from tracekit.inputs.read.drafts.writer import Writer, with_unread_evidence
 from tracekit.inputs.read.format import have_phrases
+from tracekit.inputs.read.language.corrections import not_a_table
+from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.read.language.mapping import UNSAVED, Layout, MappingFile
 from tracekit.inputs.read.language.mapping_parser import parse_mapping
+from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.mappings.rows.table import FILE, PAIRS, PATH, read_table, stem
 from tracekit.inputs.read.mappings.shipped import FORMATS
@@ -149,6 +152,7 @@ def draft(
     echoes: Sequence[str] = (),
     *,
     must_check: bool = False,
+    corrections: Sequence[str] = (),
 ) -> Draft:
     """Returns a mapping for logs of one kind: a built-in one if it fits, or else a new one.
 
@@ -159,11 +163,12 @@ def draft(
     about: the families of the checks that the user has asked for.
     echoes: patterns for the lines that repeat the calls in other logs.
     must_check: whether to give up as soon as it is clear that no check can use the draft.
+    corrections: the values of ``--line`` that amend the draft of a table.
 
     Raises
     ------
     TracekitError: TK210 if no row can be understood as an event, TK1xx or TK2xx if a file cannot be
-        read.
+        read, TK211 if a correction does not fit it.
     """
     with collector_paused():
         logs = _samples(paths)
@@ -177,7 +182,7 @@ def draft(
                 help="draft a mapping for each kind, then give --from once for each",
             )
 
-        shipped = _draft_from_shipped(logs)
+        shipped = None if corrections else _draft_from_shipped(logs)
         if shipped is not None:
             return shipped
 
@@ -185,10 +190,14 @@ def draft(
         has_tests = any(announces_test(headers) for _, headers in stripped)
         texts = [text for text, _ in stripped] if has_tests else logs.values()
         kept = [_without_damage(_without(data, echoes)) for data in texts]
-        writer = _choose_layout(list(logs), kept, about)
+        writer = _choose_layout(list(logs), kept, about, corrections)
         if must_check and not writer.parts.main.tables.checkable:
             raise _no_draft(paths[0], "nothing that a check can use")
         tables = writer.write(echoes)
+        renamings = [line for line in corrections if not parse_line(line).has(IGNORE)]
+        if len(renamings) < len(corrections):
+            of_all_rows = _choose_layout(list(logs), kept, about, renamings).write(echoes)
+            tables = with_unread_evidence(tables, of_all_rows)
 
         ending = [""] if tables.checkable else ["", NO_CHECK, ""]
         body = "\n".join([*tables.lines, *ending])
@@ -400,7 +409,9 @@ def _event(trace: Trace, row: int) -> str | None:
     )
 
 
-def _choose_layout(files: Sequence[Path], logs: Sequence[bytes], about: Collection[str]) -> Writer:
+def _choose_layout(
+    files: Sequence[Path], logs: Sequence[bytes], about: Collection[str], corrections: Sequence[str]
+) -> Writer:
     """Returns the writer for the first layout that a check can use, or else for the first."""
     beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
     if len(logs) > 1:
@@ -411,8 +422,10 @@ def _choose_layout(files: Sequence[Path], logs: Sequence[bytes], about: Collecti
         raise _no_draft(files[0], first_line(logs[0]))
     is_object = lines[0].lstrip().startswith("{") and (len(lines) == 1 or _json(lines[0]) is None)
     arrays = Arrays(arrays_in(_json("\n".join(lines))) if is_object else {})
+    keys = [f"corrections = {inline(list(corrections))}"] if corrections else []
+    keys += arrays.selection()
     drafts = (
-        _with_layout(files, logs, [*arrays.selection(), *written], paths, about, arrays)
+        _with_layout(files, logs, [*keys, *written], paths, about, arrays)
         for written, paths in _layouts(files[0], lines)
     )
     best = best_of((writer.parts.main.tables, writer) for writer in drafts if writer)
@@ -434,9 +447,19 @@ def _with_layout(
     if layout.kind == "csv" and not layout.columns:  # keep only the first header
         logs = [logs[0], *(log.removeprefix(logs[0].partition(b"\n")[0]) for log in logs[1:])]
     data = b"\n".join(logs)
+    if corrections := layout.corrections:
+        if layout.kind == "text":
+            raise not_a_table(files[0])
+        own = read_table(
+            data, replace(layout, corrections=None), files[0], Needs(paths), Rejects("")
+        )
+        corrections.require_columns(own)
+        paths = corrections.list_view(paths, own)
     table = read_table(data, layout, files[0], Needs(paths), Rejects(""))
     if not len(table):
         return None
+    if corrections:  # The labels of ignored rows must not suggest a subject.
+        table.columns = {path: cells.without_unused() for path, cells in table.columns.items()}
 
     top = [DRAFTED, *_remove_absent(table)]
     # pandas gives its row numbers no name, and drafting takes an empty name for no column.

@@ -235,7 +235,8 @@ class LogColumns:
     def ranked(self, role: str) -> list[str]:
         """Returns the free columns whose names suggest a role, most likely first."""
         ranks = [(at, path) for path in self.free() if (at := rank(path, role)) is not None]
-        return [path for _, path in sorted(ranks)]
+        by_name = [path for _, path in sorted(ranks)]
+        return sorted(by_name, key=lambda path: path not in self.table.corrected)
 
     def named(self, role: str, of: Collection[str] | None = None) -> str | None:
         """Returns the column whose name best suggests a role."""
@@ -419,6 +420,8 @@ class LogColumns:
 
         threads: whether threads act independently, as clients do and a server's threads do not.
         """
+        if "process" in self.table.corrected:
+            return ["process"]
         actors = self.actors(rows, *roles)
         logs = len(np.unique(self.log))
 

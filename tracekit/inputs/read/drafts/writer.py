@@ -17,6 +17,7 @@ subject whose rows cannot be told apart, or rows that may matter but have no mea
 
 from __future__ import annotations
 
+import tomllib
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from itertools import accumulate
@@ -32,6 +33,7 @@ from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
 from tracekit.inputs.read.drafts.omissions.lines import Omissions
 from tracekit.inputs.read.drafts.parts import Part, Parts
 from tracekit.trace.building.assemble import CORE
+from tracekit.trace.origins.subjects import NEEDLESS_FOR
 
 SUBJECT_FIELDS = (
     "f",
@@ -162,6 +164,21 @@ class Writer:
                 "another call"
             )
         ]
+
+
+def with_unread_evidence(tables: Tables, of_all_rows: Tables) -> Tables:
+    """Asks about the evidence that the draft of all rows cannot read, even if it is now ignored.
+
+    Otherwise a table of Raft would pass on its elections once its ``append`` rows were ignored.
+    """
+    questions = []
+    for line in of_all_rows.lines:
+        if not line.startswith("unread."):
+            continue
+        [(target, question)] = tomllib.loads(line)["unread"].items()
+        if isinstance(question, str) and (target in NEEDLESS_FOR or target == "kind"):
+            questions.append(OpenQuestion("unread", target, question))
+    return replace(tables, lines=with_questions(tables.lines, questions))
 
 
 def _collapse_objects(unused: Sequence[str], paths: Sequence[str]) -> list[str]:

@@ -23,6 +23,7 @@ from tracekit.vocabulary import find_field, find_vocabulary
 from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 from tracekit.vocabulary.verbs import TRANSACTION_VERBS
 
+NO_VERB = "no line has a verb that makes an event"
 OF_EVERY_VERB = ("process", "lamport", "vclock")
 ONLY_IF_SET = ("kind", "name", "seq")
 """Columns of a trace that a setting can fill. A placeholder with such a name is more likely a
@@ -306,7 +307,7 @@ class Description:
     def validate(self) -> None:
         """Finds the mistakes that show without a log. Raises TracekitError TK211."""
         if not self.events:
-            raise invalid_line("no line has a verb that makes an event", self.lines[-1].at)
+            raise invalid_line(NO_VERB, self.lines[-1].at)
         for line, clause in self.events:
             self._refuse_misspellings(line, clause)
             self._refuse_wrong_ranges(line, clause)

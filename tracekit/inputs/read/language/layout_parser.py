@@ -34,6 +34,10 @@ def parse_layout(file: MappingText, raw: Mapping[str, Any]) -> Layout:
         "templates": _parse_templates(file, raw),
         "notation": NOTATIONS.get(mark),
     }
+    if "corrections" in raw:
+        from tracekit.inputs.read.language.corrections import parse_corrections
+
+        shared["corrections"] = parse_corrections(file.texts("corrections", raw["corrections"]))
     if "lines" in raw:
         return Layout("text", **shared)
     if "spans" in raw:

@@ -20,6 +20,7 @@ from tracekit.inputs.read.language.patterns import Pattern
 from tracekit.trace.run import Run
 
 if TYPE_CHECKING:
+    from tracekit.inputs.read.language.corrections import Corrections
     from tracekit.inputs.read.language.line import Line
 
 LIBRARY = Path(__file__).parents[1] / "mappings" / "library"
@@ -168,6 +169,7 @@ class Layout:
     by_cells: the lines whose templates have matched cells in some log of the run.
     file_names: by the name of a file, its ``@file``, if another file of the run has the same
         `stem`.
+    corrections: what the user has said about the columns and rows of a drafted table.
     """
 
     kind: str
@@ -186,6 +188,7 @@ class Layout:
     file_names: Mapping[str, str] = field(default_factory=dict)
     is_joined: bool = field(default=False, kw_only=True)
     by_cells: frozenset[str] = field(default=frozenset(), kw_only=True)
+    corrections: Corrections | None = field(default=None, kw_only=True)
 
     @property
     def slots(self) -> set[str]:

@@ -42,9 +42,9 @@ from tracekit.vocabulary.span import SPAN_ID
 if TYPE_CHECKING:
     from tracekit.inputs.read.language.line import Line
 
-TOP = ("absent", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order", "lines",
-       "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers",
-       "spans", "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
+TOP = ("absent", "corrections", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order",
+       "lines", "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run", "sequential",
+       "servers", "spans", "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
 WITH_LINES = (
     "date",
     "drafted",

@@ -72,12 +72,12 @@ class RecordTable:
 
     def has(self, name: str) -> bool:
         """Whether a column exists."""
-        return self._spell(name) in self.names or bool(self.cells(name).present.any())
+        return self.spell(name) in self.names or bool(self.cells(name).present.any())
 
     def cells(self, name: str) -> Values:
         """Returns each row's cell. A null is absent, and a list or an object is JSON."""
         if name not in self._cells:
-            column = as_strings(self.table.column(self._spell(name)))
+            column = as_strings(self.table.column(self.spell(name)))
             self._cells[name] = self._nest(name) or column.spread(self.is_record)
         return self._cells[name]
 
@@ -104,7 +104,7 @@ class RecordTable:
         is_null = self.cells(name).take(rows).among((NULL,))
         if self.is_csv or not len(rows):
             return is_null
-        name = self._spell(name)
+        name = self.spell(name)
         if not self.is_json and (name in self.names or "." not in name):
             return np.full(len(rows), name in self.names)
         return is_null | have_null(self.table.texts_at(self._positions[rows]), name)
@@ -146,7 +146,7 @@ class RecordTable:
     def _positions(self) -> Int64:
         return np.cumsum(self.is_record) - 1
 
-    def _spell(self, name: str) -> str:
+    def spell(self, name: str) -> str:
         """Returns the table's own spelling of a name, such as ``Node ID`` for ``node_id``."""
         outer = re.split(r"[.\[]", name)[0]
         if name in self.names or outer in self.names:

@@ -59,8 +59,9 @@ class ArrowTable(LogTable):
 
     def column(self, path: str) -> Values:
         """Returns each row's value at a path."""
-        self._load([path])
-        return self.columns[path]
+        if not self.is_corrected(path):
+            self._load([path])
+        return super().column(path)
 
     def _load(self, paths: Iterable[str]) -> None:
         missing = [path for path in dict.fromkeys(paths) if path not in self.columns]

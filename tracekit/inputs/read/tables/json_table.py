@@ -28,9 +28,9 @@ class JsonTable(LogTable):
 
     def column(self, path: str) -> Values:
         """Returns each row's value at a path."""
-        if path not in self.columns:
+        if path not in self.columns and not self.is_corrected(path):
             self.load([path])
-        return self.columns[path]
+        return super().column(path)
 
     def load(self, paths: Iterable[str], guarded: Collection[str] = ()) -> Extracted:
         """Loads several columns in one pass.

@@ -61,6 +61,8 @@ class LogTable:
     """Whether the rows were written as text, which may be damaged."""
     notation: Notation | None = None
     """How its numbers are usually written, if its delimiter shows that."""
+    corrected: tuple[str, ...] = ()
+    """The columns that the user has named. They hide the log's own columns with these names."""
 
     def __init__(
         self, lines: Int64, texts: pa.Array, columns: dict[str, Values], needs: Needs = NO_NEEDS
@@ -99,6 +101,16 @@ class LogTable:
             whole = self.columns.get(steps[0].name if steps else "", Values.absent(len(self)))
             self.columns[path] = self.follow(whole, path)
         return self.columns[path]
+
+    def correct(self, columns: Mapping[str, Values]) -> None:
+        """Adds the `corrected` columns."""
+        self.corrected = tuple(columns)
+        own = {path: cells for path, cells in self.columns.items() if not self.is_corrected(path)}
+        self.columns = {**own, **columns}
+
+    def is_corrected(self, path: str) -> bool:
+        """Whether a path leads into one of the `corrected` columns."""
+        return bool(self.corrected) and re.split(r"[.\[]", path)[0] in self.corrected
 
     def follow(self, whole: Values, path: str) -> Values:
         """Returns the values at a path, given the column in which it starts."""

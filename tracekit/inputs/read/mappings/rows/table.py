@@ -46,6 +46,8 @@ def read_table(
     """Reads the rows of a log, except those that the mapping ignores."""
     filtered = (kept.column for kept in layout.filters if kept.column)
     needs = needs._replace(paths=[*needs.paths, *layout.templates, *filtered])
+    if layout.corrections:
+        needs = layout.corrections.translate(needs)
     if isinstance(data, bytes):
         read = {"jsonl": _read_json, "csv": _read_csv, "text": _read_text}[layout.kind]
         table = read(data, layout, needs, rejects)
@@ -88,7 +90,9 @@ def add_templates(table: LogTable, path: str, templates: Sequence[Template]) -> 
 
 
 def select_rows(table: LogTable, layout: Layout, file: Path, rejects: Rejects) -> LogTable:
-    """Adds the columns of templates, and removes ignored rows and values that mean "absent"."""
+    """Applies corrections and templates, and removes ignored rows and values that mean "absent"."""
+    if layout.corrections:
+        table = keep_rows(table, layout.corrections.apply(table), rejects, IGNORED)
     for column, templates in layout.templates.items():
         add_templates(table, column, templates)
     if layout.absent:
