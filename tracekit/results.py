@@ -148,6 +148,8 @@ class Violation:
         not give it.
     other_lines: the last few other log lines with the id that a monitor's `per` names, each as its
         ``file:line`` and its text.
+    guess: in a check's first violation, the guessed columns and labels that it rests on, and how to
+        correct them.
     """
 
     anomaly: str
@@ -163,6 +165,7 @@ class Violation:
     cause: Cause | None = field(default=None, kw_only=True, compare=False)
     broken_assumption: str = field(default="", kw_only=True)
     other_lines: tuple[tuple[str, str], ...] = field(default=(), kw_only=True, compare=False)
+    guess: str = field(default="", kw_only=True, compare=False)
 
     @property
     def steps(self) -> tuple[Step, ...]:
@@ -375,6 +378,7 @@ def violation_json(violation: Violation) -> dict[str, Any]:
         "broken_assumption": violation.broken_assumption,
         "cause": _cause_json(violation.cause, violation.story) if violation.cause else None,
         **({"other_lines": lines} if lines else {}),
+        **({"guess": violation.guess} if violation.guess else {}),
     }
 
 
@@ -431,6 +435,8 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
         lines += ["", *_format_parts(violation.steps, violation.facts[PARTS_OF_SUM], width, style)]
     elif violation.events:
         lines += ["", *_format_steps(violation.story, violation.culprit, width, style)]
+    if violation.guess:
+        lines += ["", *wrapped(clean(violation.guess), width)]
     if violation.other_lines:
         ids = violation.facts[PER].values()
         lines += ["", *_format_other_lines(violation.other_lines, ids, width, style)]

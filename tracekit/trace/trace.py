@@ -67,6 +67,8 @@ RECORD_KEY = "record:"
 """Begins the name of a column that keeps a key of described lines for monitors, as strings."""
 OUTCOME_WORD = "tracekit.outcome"
 """The column with the log's word for how a call ended, and its meaning (`english.outcomes`)."""
+LABEL = "tracekit.label"
+"""The column with the word by which a drafted table names the kind of each event's row."""
 SAME_LINE = "tracekit.same_line"
 """The column that is 1 in the further events of a described line with a logical clock. Equal line
 numbers do not show that, because one record of a collector may hold several lines."""
@@ -604,7 +606,8 @@ class Trace:
     def fields(self, row: int | str) -> dict[str, Any]:
         """Returns the recorded values of one event, without the absent ones."""
         row = self.row(row)
-        values = {name: column.at(row) for name, column in self.columns.items() if name != RUN_SEQ}
+        names = (name for name in self.columns if name not in (RUN_SEQ, LABEL))
+        values = {name: self.columns[name].at(row) for name in names}
         return {name: value for name, value in values.items() if value is not None}
 
     def select(self, rows: NDArray[Any] | Iterable[int | str] | slice) -> Trace:

@@ -16,13 +16,15 @@ from tracekit.analysis.whole import analyze
 from tracekit.base.statements import Why, code_of
 from tracekit.results import CheckResult
 from tracekit.trace.run import about_subjects
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import LABEL, Trace
 
 
 def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     """Returns the trace with a question for each misreading that may decide, and the questions."""
-    if not any(draft.layout.templates or draft.layout.pattern for draft in drafts_of(trace)):
-        return trace, []
+    columns = {name: column for name, column in trace.columns.items() if name != LABEL}
+    drafts = drafts_of(trace)
+    if not any(one.layout.templates or one.layout.pattern or one.suspicions for one in drafts):
+        return replace(trace, columns=columns), []
     result = analyze(trace)
     suspects: dict[str, set[str]] = {}
     for check in result.checks:
@@ -39,7 +41,7 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     ]
     new = [question for question in questions if question not in trace.run.unsure]
     run = replace(trace.run, unsure=(*trace.run.unsure, *new))
-    return replace(trace, run=run), questions
+    return replace(trace, run=run, columns=columns), questions
 
 
 def with_questions_of(checks: Iterable[CheckResult], trace: Trace) -> Trace:

@@ -104,8 +104,8 @@ def _read_like_analyze(source: Source, choices: tuple[Choice, ...] = ()) -> list
     traces = []
     for trace in traces_of(source, Settings(from_=choices)):
         # `Trace.to_pandas` leaves the log's text behind, and cannot look for misreadings itself.
-        is_prose = any(map(guesses_from_prose, drafts_of(trace)))
-        traces.append(with_suspicions(trace)[0] if is_prose else trace)
+        may_misread = any(guesses_from_prose(one) or one.suspicions for one in drafts_of(trace))
+        traces.append(with_suspicions(trace)[0] if may_misread else trace)
     return traces
 
 

@@ -20,7 +20,7 @@ from tracekit.english.labels import LABELLED_OUTCOME, WRITER_TAGS
 from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.records.roles import find_kind, names_kind
-from tracekit.inputs.read.records.table import RecordTable
+from tracekit.inputs.read.tables.records import RecordTable
 
 MAX_WORDS = 5
 MAX_VARIANTS = 12

@@ -9,7 +9,7 @@ from enum import StrEnum
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import parse_duration
 from tracekit.errors import TracekitError
-from tracekit.inputs.read.records.selectors import CONDITIONS
+from tracekit.inputs.read.tables.selectors import CONDITIONS
 
 MAX_DEADLINE_S = 10**9
 

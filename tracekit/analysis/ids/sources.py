@@ -29,7 +29,7 @@ from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.attributes import column_name
 from tracekit.inputs.read.formats.tracing.sampling import stated_sampling
-from tracekit.inputs.read.records.table import RecordTable
+from tracekit.inputs.read.tables.records import RecordTable
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import Column, matching, numbers_of
 from tracekit.trace.schema import KINDS

@@ -18,7 +18,8 @@ from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.spelling import is_near_miss
 from tracekit.base.words import count
 from tracekit.english.grammar import DONE_BEFORE, IS_FALSE, NEGATION
-from tracekit.inputs.read.records.selectors import (
+from tracekit.inputs.read.tables.records import RecordTable
+from tracekit.inputs.read.tables.selectors import (
     Fold,
     Selector,
     as_name,
@@ -28,7 +29,6 @@ from tracekit.inputs.read.records.selectors import (
     parse_selector,
     spell_condition,
 )
-from tracekit.inputs.read.records.table import RecordTable
 from tracekit.trace.columns import matching
 
 SHOWN_WORDINGS = 3

@@ -37,9 +37,9 @@ from tracekit.inputs.parse.times.looks import CLOCK, COLUMNS
 from tracekit.inputs.parse.values import Codes, Values, spell_instants
 from tracekit.inputs.read.records import finding
 from tracekit.inputs.read.records.roles import list_times, names_own_time, unit_of
-from tracekit.inputs.read.records.table import SAMPLE, RecordTable, as_ids
 from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.inputs.read.tables.dialect import EMPTY_ROW
+from tracekit.inputs.read.tables.records import SAMPLE, RecordTable, as_ids
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.order.precedence.real_time import Direction, direction_of_steps
 from tracekit.trace.columns import matching

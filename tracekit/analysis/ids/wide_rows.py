@@ -18,7 +18,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.records.table import RecordTable
+from tracekit.inputs.read.tables.records import RecordTable
 from tracekit.trace.columns import matching, numbers_of
 
 ANY_TEXT = ".*"

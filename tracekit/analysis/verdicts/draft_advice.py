@@ -8,7 +8,8 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from tracekit.analysis.verdicts.draft_suspicions import drafts_of
+from tracekit.analysis.verdicts.doubts import GIVE_VERBS
+from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_table, list_labels
 from tracekit.base import shell
 from tracekit.base.statements import Why, has_code
 from tracekit.base.words import listed
@@ -18,15 +19,19 @@ from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files
 from tracekit.inputs.lines.files import LogFiles
 from tracekit.inputs.open.text import read_start
+from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.infer import MAX_BYTES
 from tracekit.inputs.read.drafts.line_shapes import is_sentence, template_of
 from tracekit.inputs.read.drafts.translation import translate
+from tracekit.inputs.read.language.corrections import spell_source
+from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
+from tracekit.inputs.read.language.message_templates import MEANING, apply_templates
 from tracekit.inputs.recognize.choice import ByLines
 from tracekit.inputs.recognize.drafting import logs_in
 from tracekit.inputs.whole.runs import read_runs
-from tracekit.results import CheckResult
+from tracekit.results import CheckResult, Violation
 from tracekit.trace.provenance.accounts import DRAFTED, Shape, joint_uses
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import LABEL, Trace
 
 MAX_EVENTS = 100_000
 """A larger run is not read again only to give advice."""
@@ -40,6 +45,16 @@ VERBS = {
     **dict.fromkeys(("clock", "channel"), ("send", "receive", "event")),
 }
 """By family of checks, the verbs for the lines that it reads."""
+AS_RECORDED = {"argument": "value", "answer": "value", "outcome": "f"}
+AS_RECORDED |= dict.fromkeys(("start", "end", "duration"), "time_ns")
+"""By a key of [operation], a field that its events have."""
+HOW_TO_CORRECT = (
+    f"To correct a column, add --line '* => FIELD={{COLUMN}}'. To correct a label, {GIVE_VERBS}."
+)
+OF_TEMPLATES = (
+    "This rests on a guess of what these lines mean. To correct it, describe them with --line "
+    "(tracekit explain lines)."
+)
 
 
 def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
@@ -70,6 +85,38 @@ def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
     return replace(result, tried=tuple(dict.fromkeys(steps)))
 
 
+def describe_guess(violation: Violation, trace: Trace, is_read: Callable[[str], bool]) -> str:
+    """Says which guessed columns and labels a violation rests on, and how to correct them."""
+    drafts = [draft for draft in drafts_of(trace) if draft.path == UNSAVED]
+    if not any(map(guesses_from_table, drafts)):
+        return OF_TEMPLATES if drafts else ""
+    rows = filter(lambda row: row is not None, (trace.find(one.event) for one in violation.events))
+    recorded = {field for row in rows for field in trace.fields(row) if is_read(field)}
+    columns: dict[str | None, None] = {}
+    meanings = {}
+    for draft in drafts:
+        sources = (
+            one
+            for one in draft.sources
+            if AS_RECORDED.get(one.target, one.target) in {"process", *recorded}
+        )
+        columns |= dict.fromkeys(map(spell_source, sources))
+        for label in list_labels(violation, trace):
+            meanings[label] = _find_meaning(label, draft)
+    guesses = [" ".join(filter(None, columns))]
+    guesses += [f"`{label}` means {meant}" for label, meant in meanings.items() if meant]
+    return f"This rests on a guess: {'; '.join(filter(None, guesses))}. {HOW_TO_CORRECT}"
+
+
+def _find_meaning(label: str, draft: MappingFile) -> str | None:
+    if templates := draft.layout.templates.get(draft.label):
+        return next(
+            iter(apply_templates(templates, Values.constant(label, 1))[MEANING].labels), None
+        )
+    translations = (one.values or {} for one in draft.sources if draft.label in one.columns)
+    return next((str(values[label]) for values in translations if label in values), None)
+
+
 def steps_to_confirm(
     check: str, execution: Execution, is_confirmed: Callable[[Trace], bool]
 ) -> tuple[str, ...]:
@@ -78,6 +125,8 @@ def steps_to_confirm(
     is_confirmed: whether the check is violated in another reading.
     """
     trace = execution.trace
+    if any(map(guesses_from_table, drafts_of(trace))) and LABEL in trace:
+        return (GIVE_VERBS,)
     files = Files({_argument(path): path for path in trace.files})
     options = ["--check", check]
     if isinstance(execution.options.model, str):

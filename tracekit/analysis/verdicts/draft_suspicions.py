@@ -22,7 +22,7 @@ from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.provenance.guesses import DRAFT, guesses_among
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import LABEL, Trace
 
 MANY = 20
 """With fewer comparisons, a real fault may well spoil most of them."""
@@ -123,11 +123,29 @@ def _sift_by_lines(
         if shape in doubted:
             continue
         reason = _lost_line(violation, texts, trace) or doubt_overlap(violation, texts, trace)
+        reason = reason or _doubt_labels(violation, trace, is_read)
         if reason := reason or absences.doubt(violation, some):
             first_reason = first_reason or clean(reason)
         else:
             plain.append(violation)
     return tuple(plain), first_reason
+
+
+def list_labels(violation: Violation, trace: Trace) -> list[str]:
+    """Returns the labels of a witness's rows, if they are rows of a drafted table."""
+    column = trace.get(LABEL)
+    rows = (trace.find(one.event) for one in violation.events)
+    labels = (column.at(row) for row in rows if column is not None and row is not None)
+    return list(dict.fromkeys(filter(None, labels)))
+
+
+def _doubt_labels(violation: Violation, trace: Trace, is_read: Callable[[str], bool]) -> str:
+    """Returns why the gate suspects the rows of a witness, or an empty string."""
+    labels = set(list_labels(violation, trace))
+    for suspicion in (one for draft in drafts_of(trace) for one in draft.suspicions):
+        if labels.issuperset(suspicion.labels) and is_read(suspicion.field):
+            return suspicion.because
+    return ""
 
 
 def _doubt_all(result: CheckResult, trace: Trace) -> str:

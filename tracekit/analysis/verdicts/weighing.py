@@ -36,6 +36,7 @@ from dataclasses import replace
 
 from tracekit.analysis.verdicts.doubts import (
     DECIDED,
+    GIVE_VERBS,
     Doubt,
     Judge,
     ambiguity,
@@ -131,7 +132,7 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return result
     if _is_sample(trace):  # The parts have sifted their violations, whose events it lacks.
         return result
-    from tracekit.analysis.verdicts.draft_advice import steps_to_confirm
+    from tracekit.analysis.verdicts.draft_advice import describe_guess, steps_to_confirm
     from tracekit.analysis.verdicts.draft_suspicions import sift_violations
 
     def is_read(field: str) -> bool:
@@ -148,10 +149,12 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return [violation for one in again for violation in one.violations]
 
     certain, evidence = sift_violations(result, trace, is_read, list_more)
+    if certain:
+        first = replace(certain[0], guess=describe_guess(certain[0], trace, is_read))
+        total = len(certain) if evidence else result.violations_total
+        return replace(result, violations=(first, *certain[1:]), violations_total=total)
     if not evidence:
         return result
-    if certain:
-        return replace(result, violations=certain, violations_total=len(certain))
     steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
     reason = Statement(Why.AMBIGUOUS, f"{MAY_BE_MISREAD}: {evidence}.")
     return withdraw(result, Doubt(result, reason, steps))
@@ -313,7 +316,7 @@ def _open_questions(
     if ONLY_CHANGES in run.other:  # State lines have no mapping.
         steps = ("correct that, and run the test again",)
     elif (run.unsure or run.unread) and _is_drafted_table(trace):
-        steps = ("give each kind of row a verb with --line (tracekit explain tables)",)
+        steps = (GIVE_VERBS,)
     both = [question for question in run.unsure if question in run.unread]
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}

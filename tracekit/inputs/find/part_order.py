@@ -23,7 +23,7 @@ from tracekit.inputs.parse.times.columns import rank_times
 from tracekit.inputs.read.language.line import REFERENCE
 from tracekit.inputs.read.records.finding import read_arrow_records
 from tracekit.inputs.read.records.roles import find_process, list_times
-from tracekit.inputs.read.records.table import RecordTable
+from tracekit.inputs.read.tables.records import RecordTable
 from tracekit.inputs.recognize.choice import Choice
 from tracekit.inputs.recognize.choose_reader import mapping_for
 from tracekit.order.precedence.reordering import BY_TIMES, in_no_order, rearrange, with_statement

@@ -31,8 +31,8 @@ from tracekit.inputs.read.records.roles import (
     list_times,
     names_kind,
 )
-from tracekit.inputs.read.records.selectors import parse_selector, spell_condition
-from tracekit.inputs.read.records.table import RecordTable, as_ids
+from tracekit.inputs.read.tables.records import RecordTable, as_ids
+from tracekit.inputs.read.tables.selectors import parse_selector, spell_condition
 
 NOT_UNDERSTOOD = "tracekit could not tell what they mean"
 MAX_BYTES = 32 << 20

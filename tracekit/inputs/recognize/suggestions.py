@@ -33,8 +33,8 @@ from tracekit.inputs.read.drafts.prose.raft_lines import ELECTION, guess_raft_li
 from tracekit.inputs.read.language.description import Description, MissingFieldError
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.read.language.verbs import describe_verbs
-from tracekit.inputs.read.records.selectors import parse_members, parse_selector
-from tracekit.inputs.read.records.table import describe_filled
+from tracekit.inputs.read.tables.records import describe_filled
+from tracekit.inputs.read.tables.selectors import parse_members, parse_selector
 from tracekit.inputs.recognize.overview import open_tables, survey_tables
 from tracekit.inputs.recognize.server_line import Stage, stage_of
 from tracekit.trace.parquet import MAGIC

@@ -16,7 +16,7 @@ from tracekit.inputs.parse.times.columns import parse_times
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.records.finding import TableFile, open_table
 from tracekit.inputs.read.records.roles import list_times
-from tracekit.inputs.read.records.selectors import parse_selector
+from tracekit.inputs.read.tables.selectors import parse_selector
 from tracekit.order.precedence.real_time import Direction, direction_of_steps
 
 

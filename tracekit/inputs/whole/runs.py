@@ -515,7 +515,7 @@ def _finish(
 
         run = finish_run(run)
     if any(facts_of(phrase).get("unconfirmed") for phrase in run.inferred):
-        from tracekit.inputs.read.drafts.choices import doubt_choices
+        from tracekit.inputs.read.drafts.gate.whole_run import doubt_choices
 
         run = doubt_choices(run)
     return settings.declare(run, complete)

@@ -16,7 +16,7 @@ from tests.inputs.read.descriptions.support import (
     verdict,
 )
 from tests.laws.containers import as_array, as_csv, as_csv_of_pandas, as_json_lines, as_parquet
-from tracekit.inputs.read.records.selectors import parse_selector
+from tracekit.inputs.read.tables.selectors import parse_selector
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 RAFT = "* => process={node} term={term}"

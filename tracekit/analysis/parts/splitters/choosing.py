@@ -14,7 +14,7 @@ from tracekit.execution import Execution
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace, having
+from tracekit.trace.trace import LABEL, MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace, having
 
 Rows = Callable[[Trace], Bool]
 COMMON = (
@@ -26,6 +26,7 @@ COMMON = (
     "time_ns",
     "source",
     "line",
+    LABEL,
     MAY_BE_TORN,
     OUTCOME_WORD,
     VALUE_SPELLING,

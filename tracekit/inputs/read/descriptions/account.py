@@ -31,8 +31,8 @@ from tracekit.inputs.read.descriptions.matching.templates import fixed_words
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import IGNORE
-from tracekit.inputs.read.records.selectors import Selector
-from tracekit.inputs.read.records.table import RecordTable
+from tracekit.inputs.read.tables.records import RecordTable
+from tracekit.inputs.read.tables.selectors import Selector
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.provenance.accounts import (
     BROKEN,

@@ -17,9 +17,9 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import unquote
 from tracekit.inputs.read.records.finding import OBJECT, STARTS_OBJECT, Rows, read_csv_records
-from tracekit.inputs.read.records.table import NULL, RecordTable, as_strings, have_null
 from tracekit.inputs.read.tables.cells import column_of
 from tracekit.inputs.read.tables.json_table import columns_in
+from tracekit.inputs.read.tables.records import NULL, RecordTable, as_strings, have_null
 from tracekit.inputs.read.tables.table import Needs
 from tracekit.trace.columns import matching
 

@@ -39,7 +39,7 @@ from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.mappings.events.channels import channel_contents
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, type_of
 from tracekit.inputs.read.mappings.events.from_rows import Events
-from tracekit.inputs.read.records.table import NULL
+from tracekit.inputs.read.tables.records import NULL
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import KINDS, Type

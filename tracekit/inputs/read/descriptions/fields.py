@@ -30,7 +30,7 @@ from tracekit.inputs.read.language.arithmetic import calculate
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER, REFERENCE, Clause, Line
 from tracekit.inputs.read.language.verbs import HEADER, NEW_RUN
-from tracekit.inputs.read.records.table import NULL, as_ids
+from tracekit.inputs.read.tables.records import NULL, as_ids
 from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import RECORD_KEY
 

@@ -32,7 +32,7 @@ from tracekit.inputs.read.records.finding import (
     read_json_records,
     split_records,
 )
-from tracekit.inputs.read.records.selectors import parse_members, parse_selector
+from tracekit.inputs.read.tables.selectors import parse_members, parse_selector
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.accounts import DRAFTED
 

@@ -38,7 +38,7 @@ from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.timing import Timeline
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.inputs.read.records.table import as_strings
+from tracekit.inputs.read.tables.records import as_strings
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.order.precedence.real_time import break_ties
 from tracekit.trace.columns import from_arrow

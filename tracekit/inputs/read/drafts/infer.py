@@ -40,11 +40,8 @@ from tracekit.inputs.read.drafts.log_columns import LogColumns, best_of, inline
 from tracekit.inputs.read.drafts.omissions.arrays import Arrays
 from tracekit.inputs.read.drafts.writer import Writer, with_unread_evidence
 from tracekit.inputs.read.format import have_phrases
-from tracekit.inputs.read.language.corrections import not_a_table
-from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.read.language.mapping import UNSAVED, Layout, MappingFile
 from tracekit.inputs.read.language.mapping_parser import parse_mapping
-from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.mappings.rows.table import FILE, PAIRS, PATH, read_table, stem
 from tracekit.inputs.read.mappings.shipped import FORMATS
@@ -194,7 +191,7 @@ def draft(
         if must_check and not writer.parts.main.tables.checkable:
             raise _no_draft(paths[0], "nothing that a check can use")
         tables = writer.write(echoes)
-        renamings = [line for line in corrections if not parse_line(line).has(IGNORE)]
+        renamings = [line for line in corrections if line.lstrip().startswith("*")]
         if len(renamings) < len(corrections):
             of_all_rows = _choose_layout(list(logs), kept, about, renamings).write(echoes)
             tables = with_unread_evidence(tables, of_all_rows)
@@ -447,18 +444,12 @@ def _with_layout(
     if layout.kind == "csv" and not layout.columns:  # keep only the first header
         logs = [logs[0], *(log.removeprefix(logs[0].partition(b"\n")[0]) for log in logs[1:])]
     data = b"\n".join(logs)
-    if corrections := layout.corrections:
-        if layout.kind == "text":
-            raise not_a_table(files[0])
-        own = read_table(
-            data, replace(layout, corrections=None), files[0], Needs(paths), Rejects("")
-        )
-        corrections.require_columns(own)
-        paths = corrections.list_view(paths, own)
+    if layout.corrections:
+        paths = _list_corrected(data, layout, files[0], paths)
     table = read_table(data, layout, files[0], Needs(paths), Rejects(""))
     if not len(table):
         return None
-    if corrections:  # The labels of ignored rows must not suggest a subject.
+    if layout.corrections:  # The labels of ignored rows must not suggest a subject.
         table.columns = {path: cells.without_unused() for path, cells in table.columns.items()}
 
     top = [DRAFTED, *_remove_absent(table)]
@@ -484,6 +475,18 @@ def _with_layout(
         is_table=layout.kind != "text" and not layout.columns,
     )
     return Writer(log, top, written, about, partial(_unmatched, data, table, layout), arrays)
+
+
+def _list_corrected(data: bytes, layout: Layout, file: Path, paths: list[str]) -> list[str]:
+    """Returns a table's columns after its corrections. Raises TracekitError TK211 if they misfit."""
+    from tracekit.inputs.read.language.corrections import not_a_table, parse_corrections
+
+    if layout.kind == "text":
+        raise not_a_table(file)
+    corrections = parse_corrections(layout.corrections)
+    table = read_table(data, replace(layout, corrections=()), file, Needs(paths), Rejects(""))
+    corrections.require_columns(table)
+    return corrections.list_view(paths, table)
 
 
 def _without_own_subject(columns: list[str]) -> list[str]:

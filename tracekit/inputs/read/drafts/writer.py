@@ -27,6 +27,8 @@ import numpy as np
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.read.drafts import echoes
 from tracekit.inputs.read.drafts.doubts import with_questions
+from tracekit.inputs.read.drafts.gate.columns import question_columns
+from tracekit.inputs.read.drafts.gate.rows import write_suspicions
 from tracekit.inputs.read.drafts.log_columns import SHOWN, LogColumns, OpenQuestion, Tables, inline
 from tracekit.inputs.read.drafts.omissions.arrays import Arrays
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
@@ -103,6 +105,8 @@ class Writer:
             tables, parts = self._add_other_subjects(tables)
 
         top = [*self.top, *self._write_ignore(parts, [*ignored, *self.echo_patterns])]
+        if self.parts.log.is_table and main.tables.checkable:
+            top += write_suspicions(self.parts.log, parts)
         if any(part.log.one_recorder for part in parts):
             top.append("one_recorder = true    # the lines are in the order of their events")
         lines = [*top, "", *self.layout, *tables, *_list_unmapped(main.log, tables)]
@@ -137,6 +141,8 @@ class Writer:
                 questions.append(OpenQuestion("unread", field, [reading]))
 
         questions += self.arrays.doubts(self.parts.main.paths("process"))
+        if self.parts.log.is_table:
+            questions += question_columns(self.parts.log, parts)
         omissions = Omissions(self.parts.log, parts, self.unmatched())
         lines = with_questions(lines, [*omissions.doubts(), *questions])
 

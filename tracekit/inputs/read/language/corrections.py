@@ -22,14 +22,14 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.arithmetic import is_range, is_sum
 from tracekit.inputs.read.language.description import NO_VERB, TIME_FIELD
 from tracekit.inputs.read.language.line import REFERENCE, Line, invalid_line, parse_line
-from tracekit.inputs.read.records.selectors import Selector, parse_selector
-from tracekit.inputs.read.records.table import RecordTable, describe_filled
+from tracekit.inputs.read.language.mapping import Source
+from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.inputs.read.language.verbs import IGNORE
+from tracekit.inputs.read.tables.records import RecordTable, describe_filled
+from tracekit.inputs.read.tables.selectors import Selector, parse_selector
 from tracekit.inputs.read.tables.table import LogTable, Needs
 
-SAME_NAME = """
-    process peer lamport vclock f key value old result outcome term entry_term command role lock holder
-    token txn group total seq"""
-USUAL_NAMES = {name: name for name in SAME_NAME.split()} | {
+USUAL_NAMES = {
     "kind": "event_kind",
     "request": "request_id",
     "message": "message_id",
@@ -40,7 +40,28 @@ USUAL_NAMES = {name: name for name in SAME_NAME.split()} | {
     "entry_terms": "log_terms",
     "snapshot": "snapshot_id",
 }
-"""By a field other than a time, the name under which a draft looks for its column."""
+"""By field, the name under which a draft looks for its column, if that is not the field's own."""
+_PLAIN = ("process", "kind", "seq", "peer", "message", "lamport", "vclock", "f", "key", "value")
+FIELD_OF = {
+    **{name: name for name in (*_PLAIN, "outcome", "start")},
+    **{f"raft.{name}": name for name in ("term", "role", "commit", "group", "entry_terms")},
+    **dict.fromkeys(("raft.log_from", "smr.index"), "index"),
+    **dict.fromkeys(("raft.entry_digests", "smr.command"), "command"),
+    **dict.fromkeys(("argument", "snapshot.value"), "value"),
+    **dict.fromkeys(("time_ns", "end"), "time"),
+    "duration": "took",
+    "answer": "result",
+    "op": "request",
+    "carried.lamport": "stamp",
+    "raft.vote": "candidate",
+    "lock.name": "lock",
+    "lock.holder": "holder",
+    "lock.token": "token",
+    "commit.txn": "txn",
+    "snapshot.id": "snapshot",
+}
+"""By the target of a draft's line, the field with which a correction names its column."""
+FIELDS = tuple(dict.fromkeys([*FIELD_OF.values(), "old", "entry_term", "total"]))
 
 
 @immutable_value
@@ -101,7 +122,7 @@ def parse_corrections(texts: Sequence[str]) -> Corrections:
         has_arithmetic = any(is_sum(one) or is_range(one) for one in clause.settings.values())
         if not clause.name and not (has_arithmetic or clause.outcomes):
             columns |= {_name_column(field, line): one for field, one in clause.settings.items()}
-        elif selector := parse_selector(line.template):
+        elif line.has(IGNORE) and (selector := parse_selector(line.template)):
             ignored.append(selector)
         else:
             want = "a verb, or corrections such as '* => process={COLUMN}' and 'COLUMN=VALUE => ignore'"
@@ -118,13 +139,23 @@ def not_a_table(path: Path) -> TracekitError:
 
 
 def _name_column(field: str, line: Line) -> str:
-    if TIME_FIELD.fullmatch(field):
-        return field
-    if field not in USUAL_NAMES:
-        fields = [*USUAL_NAMES, "time", "time_ms", "start_ms", "took_ms"]
-        want = ", ".join(nearest(field, fields) or fields)
+    if field not in FIELDS and not TIME_FIELD.fullmatch(field):
+        want = ", ".join(nearest(field, FIELDS) or FIELDS)
         raise invalid_line(f"a guess has no field `{field}` to correct", line.at, want=want)
-    return USUAL_NAMES[field]
+    return USUAL_NAMES.get(field, field)
+
+
+def spell_source(source: Source) -> str | None:
+    """Returns the correction that says what a draft's source says, such as ``took_ms={latency}``."""
+    field = FIELD_OF.get(source.target)
+    columns = [name for name in (*source.columns, *source.members) if name != MEANING]
+    if not field or not columns or columns[0] in ("@file", "@path"):
+        return None
+    if source.members and field == "entry_terms":
+        field = "entry_term"
+    unit = f"_{source.unit}" if source.unit in ("ns", "us", "ms", "s") else ""
+    setting = columns[0] if "{" in columns[0] else f"{{{columns[0]}}}"
+    return f"{field}{unit}={setting}"
 
 
 def _as_records(table: LogTable) -> RecordTable:

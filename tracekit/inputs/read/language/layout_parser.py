@@ -33,11 +33,8 @@ def parse_layout(file: MappingText, raw: Mapping[str, Any]) -> Layout:
         "filters": (*_parse_filters(file, "only", raw), *_parse_filters(file, "ignore", raw)),
         "templates": _parse_templates(file, raw),
         "notation": NOTATIONS.get(mark),
+        "corrections": file.texts("corrections", raw.get("corrections", [])),
     }
-    if "corrections" in raw:
-        from tracekit.inputs.read.language.corrections import parse_corrections
-
-        shared["corrections"] = parse_corrections(file.texts("corrections", raw["corrections"]))
     if "lines" in raw:
         return Layout("text", **shared)
     if "spans" in raw:

@@ -20,7 +20,6 @@ from tracekit.inputs.read.language.patterns import Pattern
 from tracekit.trace.run import Run
 
 if TYPE_CHECKING:
-    from tracekit.inputs.read.language.corrections import Corrections
     from tracekit.inputs.read.language.line import Line
 
 LIBRARY = Path(__file__).parents[1] / "mappings" / "library"
@@ -119,6 +118,22 @@ class OtherReading:
 
 
 @immutable_value
+class Suspicion:
+    """An entry of `suspect`: why a violation is in doubt if its witness has all of some labels.
+
+    field: only the checks that read it are concerned.
+    """
+
+    labels: tuple[str, ...]
+    field: str
+    because: str
+
+    def as_table(self) -> dict[str, Any]:
+        """Returns the entry as a mapping has it."""
+        return {"labels": list(self.labels), "field": self.field, "because": self.because}
+
+
+@immutable_value
 class Rival:
     """An [[otherwise]] table: a mapping that reads the same lines as another subject."""
 
@@ -169,7 +184,7 @@ class Layout:
     by_cells: the lines whose templates have matched cells in some log of the run.
     file_names: by the name of a file, its ``@file``, if another file of the run has the same
         `stem`.
-    corrections: what the user has said about the columns and rows of a drafted table.
+    corrections: the lines with which the user has amended a draft; see `Corrections`.
     """
 
     kind: str
@@ -188,7 +203,7 @@ class Layout:
     file_names: Mapping[str, str] = field(default_factory=dict)
     is_joined: bool = field(default=False, kw_only=True)
     by_cells: frozenset[str] = field(default=frozenset(), kw_only=True)
-    corrections: Corrections | None = field(default=None, kw_only=True)
+    corrections: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def slots(self) -> set[str]:
@@ -244,6 +259,7 @@ class MappingFile:
     tests: whether a test runner's headers separate the tests. subtests: whether weaker signs do
         too, on trial.
     lines: what the lines of the log mean. Such a mapping has no `events` and no `operation`.
+    label: the column that names the kinds of rows in a drafted table. Their events keep it.
     """
 
     _: KW_ONLY
@@ -267,6 +283,8 @@ class MappingFile:
     tests: bool = field(default=False, kw_only=True)
     subtests: bool = field(default=False, kw_only=True)
     lines: tuple[Line, ...] = field(default=(), kw_only=True)
+    label: str = ""
+    suspicions: tuple[Suspicion, ...] = ()
 
     @property
     def name(self) -> str:

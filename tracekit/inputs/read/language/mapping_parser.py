@@ -28,6 +28,7 @@ from tracekit.inputs.read.language.mapping import (
     Rival,
     ServerRules,
     Source,
+    Suspicion,
     title_of,
 )
 from tracekit.inputs.read.language.mapping_text import MappingText
@@ -43,8 +44,8 @@ if TYPE_CHECKING:
     from tracekit.inputs.read.language.line import Line
 
 TOP = ("absent", "corrections", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order",
-       "lines", "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run", "sequential",
-       "servers", "spans", "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
+       "label", "lines", "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run",
+       "sequential", "servers", "spans", "suspect", "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
 WITH_LINES = (
     "date",
     "drafted",
@@ -208,7 +209,17 @@ def _parse_tables(file: MappingText, raw: dict[str, Any]) -> MappingFile:
         rivals=tuple(_parse_rivals(file, raw)),
         tests=bool(file.flag("tests", raw)),
         lines=_parse_meanings(file, described) if "lines" in raw else (),
+        label=str(raw.get("label", "")),
+        suspicions=tuple(_parse_suspicions(file, raw.get("suspect", []))),
     )
+
+
+def _parse_suspicions(file: MappingText, entries: Any) -> Iterator[Suspicion]:
+    for entry in entries if isinstance(entries, list) else [entries]:
+        if not isinstance(entry, dict) or entry.keys() != {"labels", "field", "because"}:
+            raise file.invalid("suspect", entry, "a list of tables with labels, field and because")
+        labels = file.texts("suspect", entry["labels"])
+        yield Suspicion(labels, str(entry["field"]), str(entry["because"]))
 
 
 def _main_tables(

@@ -48,8 +48,7 @@ def close_account(trace: Trace, table: LogTable, mapping: MappingFile, ledger: L
     is_fixed = mapping.servers is not None and mapping.path.parent == LIBRARY
     dismissed = None if is_fixed else mapping.harmless
     trace = ledger.close(trace, Clues(suspect=suspect, by_words=True, dismissed=dismissed), rows=())
-    if corrections := mapping.layout.corrections:
-        notes = tuple(f"corrected: {line}" for line in corrections.lines)
+    if notes := [f"corrected: {line}" for line in mapping.layout.corrections]:
         trace = replace(trace, accounts=tuple(one.with_notes(notes) for one in trace.accounts))
     is_users = not mapping.drafted and mapping.path.parent != LIBRARY
     return Comparisons(table.comparisons).add_notes(trace, ledger.reader) if is_users else trace

@@ -85,15 +85,14 @@ class Guesses:
         for source in (*mapping.operation, *mapping.sources):  # Calls matter most.
             written.setdefault(source.target, _describe(source))
 
-        # `doubt_choices` tests these two against the whole run.
+        # `doubt_choices` tests these against the whole run.
         if mapping.drafted and mapping.lines:
             written["kind"] = "given by the verbs"
-            if any(
-                "lock.name" in clause.verb.fields.values()
-                for line in mapping.lines
-                for clause in line.clauses
-            ):
+            verbs = [clause.verb for line in mapping.lines for clause in line.clauses]
+            if any("lock.name" in verb.fields.values() for verb in verbs):
                 written["lock.name"] = "given by the templates"
+            if any("f" in (*verb.constants, *verb.fields) for verb in verbs):
+                written["f"] = "given by the verbs"
 
         for target in dict.fromkeys(
             [*written, *(other.target for other in mapping.other_readings)]

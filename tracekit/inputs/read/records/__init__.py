@@ -1,9 +1,7 @@
 """Reads records by their cells, whether they are CSV, JSON or Parquet.
 
-    table       the cells of each column, as strings
     finding     the records among some lines, or in a file
-    selectors   ``COLUMN=VALUE``
     roles       which columns may be a row's kind, process, time or id
 
-``--line`` and ``--per`` both read tables this way. Start with `table.py`.
+``--line`` and ``--per`` both read tables this way. Start with `tables/records.py`.
 """

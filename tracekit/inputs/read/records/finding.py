@@ -26,11 +26,11 @@ from tracekit.inputs.parse.times.looks import COLUMNS
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.mappings.rows.csv_table import read_csv
-from tracekit.inputs.read.records.table import RecordTable
 from tracekit.inputs.read.tables.arrow_table import ArrowTable
 from tracekit.inputs.read.tables.csv_rows import cells_of, has_final_delimiter
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON, DELIMITERS, MAX_TITLE_LINES
 from tracekit.inputs.read.tables.json_table import JsonTable
+from tracekit.inputs.read.tables.records import RecordTable
 from tracekit.inputs.read.tables.table import Needs
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC, open_parquet, read_encoded_table

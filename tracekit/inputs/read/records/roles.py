@@ -15,7 +15,7 @@ from tracekit.english.labels import BEFORE_ID, KIND_NAMES, OTHER_MOMENT
 from tracekit.english.lists import WORDS
 from tracekit.inputs.parse.times.looks import COLUMNS, DATES, NAME
 from tracekit.inputs.parse.values import label
-from tracekit.inputs.read.records.table import RecordTable
+from tracekit.inputs.read.tables.records import RecordTable
 
 UNITS = ("ns", "us", "ms", "s")
 MAX_KINDS = 200

@@ -17,8 +17,8 @@ from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.descriptions.matching.records import select_rows
 from tracekit.inputs.read.language.verbs import IGNORE, NEW_RUN
-from tracekit.inputs.read.records.selectors import Selector, without_spelling
-from tracekit.inputs.read.records.table import RecordTable
+from tracekit.inputs.read.tables.records import RecordTable
+from tracekit.inputs.read.tables.selectors import Selector, without_spelling
 from tracekit.trace.columns import matching
 
 

@@ -17,7 +17,7 @@ from tracekit.inputs.read.descriptions.matching.templates import compile_line, f
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
 from tracekit.inputs.read.language.verbs import DIRECTIVES, IGNORE
-from tracekit.inputs.read.records.selectors import parse_selector
+from tracekit.inputs.read.tables.selectors import parse_selector
 from tracekit.trace.provenance.accounts import Account, TemplateUse
 
 STEM = 4

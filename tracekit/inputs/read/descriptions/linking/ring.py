@@ -19,7 +19,7 @@ from tracekit.english.absence import find_nobodies
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.linking.names import number_of, resolve_names
 from tracekit.inputs.read.descriptions.log import deduplicate, latest
-from tracekit.inputs.read.records.table import as_strings
+from tracekit.inputs.read.tables.records import as_strings
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import Kind

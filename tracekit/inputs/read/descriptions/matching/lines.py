@@ -34,8 +34,8 @@ from tracekit.inputs.read.descriptions.matching.templates import (
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.verbs import IGNORE
-from tracekit.inputs.read.records.selectors import Selector
 from tracekit.inputs.read.tables.cells import build_columns
+from tracekit.inputs.read.tables.selectors import Selector
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.provenance.accounts import BY_CELLS
 

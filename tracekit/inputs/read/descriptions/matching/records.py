@@ -35,7 +35,8 @@ from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import EVERY_LINE, Line
 from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.inputs.read.records.finding import STARTS_OBJECT, read_json_records
-from tracekit.inputs.read.records.selectors import (
+from tracekit.inputs.read.tables.records import SAMPLE
+from tracekit.inputs.read.tables.selectors import (
     Selector,
     as_name,
     as_whole_value,
@@ -43,7 +44,6 @@ from tracekit.inputs.read.records.selectors import (
     parse_members,
     parse_selector,
 )
-from tracekit.inputs.read.records.table import SAMPLE
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.accounts import BY_CELLS, BY_SPELLING
 

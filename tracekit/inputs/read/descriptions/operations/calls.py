@@ -29,7 +29,7 @@ from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.blanks import WRITES
 from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.inputs.read.records.table import NULL
+from tracekit.inputs.read.tables.records import NULL
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.trace import OUTCOME_WORD
 

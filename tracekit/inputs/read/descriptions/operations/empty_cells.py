@@ -30,8 +30,8 @@ from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import REFERENCE
 from tracekit.inputs.read.mappings.events.blanks import WRITES
 from tracekit.inputs.read.mappings.events.from_rows import Events
-from tracekit.inputs.read.records.selectors import parse_selector, spell_condition
-from tracekit.inputs.read.records.table import NULL, RecordTable
+from tracekit.inputs.read.tables.records import NULL, RecordTable
+from tracekit.inputs.read.tables.selectors import parse_selector, spell_condition
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 

@@ -39,7 +39,7 @@ from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import index_from_line_order
 from tracekit.trace.run import PRINTED
 from tracekit.trace.schema import FIELD, Type
-from tracekit.trace.trace import OUTCOME_WORD, RECORD_KEY, Trace
+from tracekit.trace.trace import LABEL, OUTCOME_WORD, RECORD_KEY, Trace
 from tracekit.vocabulary import domain_fields
 
 OP_NAME = "tracekit.op"
@@ -119,6 +119,10 @@ def _scalar_columns(
     if guesses.mapping.layout.kind == "spans":
         files = table.column("span.source").take(rows)
         columns["source"] = _column("source", files, typed=True, appends=False)
+
+    if guesses.mapping.drafted and guesses.mapping.label:
+        labels = table.column(guesses.mapping.label).take(rows)
+        columns[LABEL] = _expand(labels, pa.array(labels.labels, pa.string()), pa.string())
 
     appends = "f" in events.columns and "append" in events.columns["f"].labels
     for target, values in events.columns.items():

@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import numpy as np
 import pyarrow as pa
@@ -30,6 +31,9 @@ from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import IGNORED, TORN
 
+if TYPE_CHECKING:
+    from tracekit.inputs.read.language.corrections import Corrections
+
 FILE = "@file"
 PATH = "@path"
 EXTENSIONS = r"(?<=.)\.(?:log|txt|(?:std)?(?:out|err)|jsonl?|ndjson|[ct]sv|parquet|gz|zst|xz|bz2|lz4)(?![A-Za-z]).*"
@@ -47,13 +51,19 @@ def read_table(
     filtered = (kept.column for kept in layout.filters if kept.column)
     needs = needs._replace(paths=[*needs.paths, *layout.templates, *filtered])
     if layout.corrections:
-        needs = layout.corrections.translate(needs)
+        needs = _corrections_of(layout).translate(needs)
     if isinstance(data, bytes):
         read = {"jsonl": _read_json, "csv": _read_csv, "text": _read_text}[layout.kind]
         table = read(data, layout, needs, rejects)
     else:
         table = _read_arrow(data, layout, needs, rejects)
     return select_rows(table, layout, file, rejects)
+
+
+def _corrections_of(layout: Layout) -> Corrections:
+    from tracekit.inputs.read.language.corrections import parse_corrections
+
+    return parse_corrections(layout.corrections)
 
 
 def _filters_lines(layout: Layout) -> bool:
@@ -92,7 +102,7 @@ def add_templates(table: LogTable, path: str, templates: Sequence[Template]) -> 
 def select_rows(table: LogTable, layout: Layout, file: Path, rejects: Rejects) -> LogTable:
     """Applies corrections and templates, and removes ignored rows and values that mean "absent"."""
     if layout.corrections:
-        table = keep_rows(table, layout.corrections.apply(table), rejects, IGNORED)
+        table = keep_rows(table, _corrections_of(layout).apply(table), rejects, IGNORED)
     for column, templates in layout.templates.items():
         add_templates(table, column, templates)
     if layout.absent:

@@ -13,7 +13,7 @@ from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import is_near_miss
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.records.table import EMPTY, RecordTable, as_ids
+from tracekit.inputs.read.tables.records import EMPTY, RecordTable, as_ids
 
 CONDITION = r"""[\w@$][\w@$.\[\]#/-]*=(?:"[^"{}]*"|'[^'{}]*'|[^\s"'{}=]*)"""
 CONDITIONS = rf"{CONDITION}(?:\s+{CONDITION})*"

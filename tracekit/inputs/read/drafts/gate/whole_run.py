@@ -9,9 +9,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 import numpy as np
+import pyarrow.compute as pc
 
 from tracekit.base.arrays import combine_codes, unique
+from tracekit.inputs.parse.values import Values
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 
@@ -53,6 +56,28 @@ def _uncontested_locks(run: Trace) -> Alternative | None:
     )
 
 
+def _unread_writes(run: Trace) -> Alternative | None:
+    """Finds a store in which nothing ties the reads to the writes. Any lines can be read as one."""
+    f = run.get("f")
+    if f is None or "replica.digest" in run or "txn" in run:
+        return None
+    calls = Values.of_column(f, len(run))
+    if not {"read", "write", "delete"}.issuperset(calls.labels):
+        return None
+    values = Values.of_column(run.get("value"), len(run))
+    is_write = calls.among(["write"])
+    written = values.only(is_write).distinct
+    returned = values.only(run.is_kind(Kind.OK) & ~is_write).distinct
+    if pc.is_in(returned, written).true_count:
+        return None
+    return Alternative(
+        "these are not the calls of a store, or not their values",
+        "no read returns a value that was written",
+        "correct `f` and the values",
+        fields=("f",),
+    )
+
+
 def _other_subject(run: Trace) -> Alternative | None:
     """Finds lines on another subject in a log where only clocks and messages were understood."""
     if any(name == "f" or "." in name for name in run.columns):
@@ -74,6 +99,7 @@ def _other_subject(run: Trace) -> Alternative | None:
 
 TESTS: Mapping[str, Callable[[Trace], Alternative | None]] = {
     "lock.name": _uncontested_locks,
+    "f": _unread_writes,
     "kind": _other_subject,
 }
 """By the target that the draft chose a source for."""

@@ -1,0 +1,97 @@
+"""Questions a table's draft by the names of the columns that it uses, and of those that it leaves."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from tracekit.inputs.read.drafts.guesses import has_word, is_logical_clock, is_named, rank
+from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion
+from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
+from tracekit.inputs.read.drafts.parts import Part
+
+STATES = {
+    "raft.entry_terms": ("log entries", "@raft.log"),
+    "snapshot.messages": ("channel states", "@channel @in_flight inflight"),
+    "replica.digest": ("the states of replicas", "state"),
+}
+"""By field, what it holds, and the words in the name of a column that has it."""
+OWN_ROLES = {"process": ("process", "client"), "lamport": ("lamport",), "vclock": ("vclock",)}
+OTHER_ROLES = {
+    "message": "a message",
+    "op": "a request",
+    "peer": "the other process",
+    "to": "a recipient",
+    "raft.term": "a term",
+}
+
+
+def question_columns(log: LogColumns, parts: Sequence[Part]) -> Iterator[OpenQuestion]:
+    """Yields the questions of the gate's first and third rule, and those about corrections."""
+    unused = unused_columns(log, parts)
+    targets = {target for part in parts for target in part.columns}
+    for path in unused:
+        if path in log.table.corrected:
+            question = (
+                f"The guess has no use for the corrected `{path}`. Does it mistake the subject?"
+            )
+            yield from (OpenQuestion(sort, "kind", question) for sort in ("unsure", "unread"))
+        elif len(log.table.column(path).distinct) > 1:
+            yield from _question_unused(log, path, targets)
+    for part in parts:
+        yield from _question_roles(part)
+
+
+def _question_unused(log: LogColumns, path: str, targets: set[str]) -> Iterator[OpenQuestion]:
+    cells = log.examples(path)
+    clock = name_clock(path, cells)
+    # A store's clock may be a version, which no check of clocks fits.
+    if clock and clock not in targets and targets.isdisjoint(("f", "replica.digest")):
+        yield OpenQuestion("unread", clock, f"`{path}` is named like a clock, but is not checked.")
+
+    are_collections = all(cell.startswith(("[", "{")) for cell in cells)
+    for field, (what, spec) in STATES.items():
+        if are_collections and field not in targets and has_word(path, spec):
+            yield OpenQuestion("unread", field, f"`{path}` seems to have {what}, but is not read.")
+
+
+def name_clock(path: str, cells: Sequence[str]) -> str | None:
+    """Returns the field of the logical clock that a column is named like, if it is."""
+    if not is_logical_clock(path):
+        is_time = any(re.search(r"\d[.:]\d|\d{10}", cell) for cell in cells)
+        if is_time or not is_named(path, "lamport", "vclock"):  # A `clock` may be a wall clock.
+            return None
+    has_several = any(re.search(r"\d\D+\d", cell.replace(".0", "")) for cell in cells)
+    return (
+        "vclock"
+        if has_several or has_word(path.replace(".", "_"), "vector vclock vc")
+        else "lamport"
+    )
+
+
+def _question_roles(part: Part) -> Iterator[OpenQuestion]:
+    """A name need not fit its role, since `agent` and `lc` are right. It must not fit another."""
+    for source in part.mapping.sources if part.mapping else ():
+        # A table with both ends of each message takes the process from either, by the kind of row.
+        if source.target not in OWN_ROLES or source.when or source.unless:
+            continue
+        for path in source.columns:
+            own = _rank_best(path, OWN_ROLES[source.target])
+            other = min(OTHER_ROLES, key=lambda role: _rank_best(path, [role]))
+            if _rank_best(path, [other]) < own and not _is_only_vague(path, source.target):
+                reading = {
+                    "if": f"it is not the {source.target}",
+                    "because": f"`{path}` is named like {OTHER_ROLES[other]}",
+                }
+                yield OpenQuestion("unsure", source.target, [reading])
+
+
+def _rank_best(path: str, roles: Sequence[str]) -> float:
+    ranks = (rank(path, role) for role in roles)
+    return min((one for one in ranks if one is not None), default=float("inf"))
+
+
+def _is_only_vague(path: str, target: str) -> bool:
+    """Any name that ends in `id` may be a message's, and yet `zone_id` may be a process."""
+    is_process = target == "process" and not is_named(path, "peer", "to", "raft.term")
+    return is_process and not has_word(path, "msg message request req rpc")
