@@ -36,6 +36,7 @@ from tracekit.report.ci.outcome import CheckedRun, Outcome
 from tracekit.report.terminal import is_fruitless_draft
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import DRAFTED
+from tracekit.trace.provenance.guesses import DRAFT, guesses_among
 from tracekit.trace.run import PROGRESS
 
 if TYPE_CHECKING:
@@ -43,7 +44,9 @@ if TYPE_CHECKING:
     from tracekit.execution import Execution
     from tracekit.inputs.config import Config
     from tracekit.inputs.find.paths import Files
+    from tracekit.inputs.read.language.mapping import MappingFile
     from tracekit.report.ci.groups import RunGroup
+    from tracekit.trace.trace import Trace
 
 
 class _Page(NamedTuple):
@@ -123,6 +126,7 @@ class _Output:
         self.unknown_logs = _select_unknown_logs(inputs, sources)
         self.total = len(inputs.runs) + len(inputs.errors)
         self.are_many = self.total > FEW_RUNS and len(inputs.runs) > 1
+        self.drafts = {paths: _find_draft(trace) for trace, paths in inputs.runs.items()}
         self.runs: list[CheckedRun] = []
         self.pages: list[_Page] = []
 
@@ -194,7 +198,7 @@ class _Output:
                 self.delivery.log("")
             unchecked.show(self.delivery)
         else:
-            _suggest_lines(self.runs, files)
+            _suggest_lines(self.runs, files, self.drafts)
         if left_out := sum(NOT_CHECKED in run.result for run in self.runs):
             warn(f"interrupted: {count(left_out, 'run')} not checked")
         return unchecked
@@ -289,16 +293,26 @@ def _warn_about_inputs(
             warn(str(error))
 
 
-def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> None:
+def _find_draft(trace: Trace) -> MappingFile | None:
+    drafts = (guess.facts.get(DRAFT) for guess in guesses_among(trace.inferred))
+    return next(filter(None, drafts), None)
+
+
+def _suggest_lines(
+    runs: Sequence[CheckedRun],
+    files: Mapping[str, Path],
+    drafts: Mapping[tuple[str, ...], MappingFile | None],
+) -> None:
     """Shows the tables, or the shapes of the logs, whose drafts decide nothing.
 
     That is not needed where READ has already shown lines to start from.
     """
     logs = []
     misread: list[Path] = []
+    draft = None
     for run in runs:
-        drafts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
-        if run.result.verdict is not Verdict.UNKNOWN or not drafts:
+        accounts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
+        if run.result.verdict is not Verdict.UNKNOWN or not accounts:
             continue
         from tracekit.inputs.recognize.overview import survey_tables
         from tracekit.inputs.recognize.suggestions import LogShapes
@@ -309,21 +323,29 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
             for check in run.result.required
             if check.check != PROGRESS
         )
-        has_templates = any(account.templates for account in drafts)
+        has_templates = any(account.templates for account in accounts)
         has_shown_lines = has_templates and not is_fruitless_draft(run.result)
         if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):
             logs += own
         if checked_nothing or _is_misread(run.result):
             misread += map(as_file, own)
+            draft = draft or drafts.get(run.files)
 
-    if misread and (overview := survey_tables(misread)):
+    if misread and (overview := survey_tables(misread, draft=draft)):
         warn(f"\n{overview}")
     elif logs and (log_shapes := LogShapes(logs)).shapes:
         warn(f"\n{log_shapes.as_options()}")
 
 
 def _is_misread(result: RunResult) -> bool:
-    """Whether a draft has an open question, or has not understood rows that may matter."""
-    if any(has_code(check.reasons, Why.OPEN_QUESTION) for check in result.required):
+    """Whether the reading may be to blame. A lack of evidence or of time has its own advice."""
+    codes = (
+        Why.OPEN_QUESTION,
+        Why.AMBIGUOUS,
+        Why.CONTRADICTORY,
+        Why.FIELD_MISSING,
+        Why.UNSUPPORTED,
+    )
+    if any(has_code(check.reasons, code) for check in result.required for code in codes):
         return True
     return any(shape.fields for account in result.trace.accounts for shape in account.shapes)

@@ -52,7 +52,7 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     Shape: ("likeness", "breaks_at", "quote"),
     TemplateUse: ("tails", "basis"),
     Run: ("spelling_matters",),
-    Violation: ("other_lines",),
+    Violation: ("other_lines", "guess"),
 }
 """The fields that older checkpoints lack. Their defaults must say that nothing is known."""
 

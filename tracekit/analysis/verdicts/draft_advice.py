@@ -23,7 +23,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.infer import MAX_BYTES
 from tracekit.inputs.read.drafts.line_shapes import is_sentence, template_of
 from tracekit.inputs.read.drafts.translation import translate
-from tracekit.inputs.read.language.corrections import spell_source
+from tracekit.inputs.read.language.corrections import in_own_columns, spell_source
 from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING, apply_templates
 from tracekit.inputs.recognize.choice import ByLines
@@ -97,7 +97,7 @@ def describe_guess(violation: Violation, trace: Trace, is_read: Callable[[str], 
     for draft in drafts:
         sources = (
             one
-            for one in draft.sources
+            for one in in_own_columns(draft)
             if AS_RECORDED.get(one.target, one.target) in {"process", *recorded}
         )
         columns |= dict.fromkeys(map(spell_source, sources))

@@ -8,8 +8,9 @@ every row         who (5 values), at (a time)
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -23,8 +24,16 @@ from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_otlp, is_wrapped
 from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
 from tracekit.inputs.parse.values import label, with_strings
+from tracekit.inputs.read.drafts.guesses import is_logical_clock, is_named, lacks_unit
+from tracekit.inputs.read.drafts.subjects.line_fields import FieldChooser
+from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns
+from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.language.message_templates import MEANING
+from tracekit.inputs.read.mappings.events.column_reader import TIME_TARGETS
+from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.inputs.read.records.finding import TableFile, open_table
 from tracekit.inputs.read.records.roles import (
+    count_values,
     find_id,
     find_kind,
     find_process,
@@ -32,17 +41,21 @@ from tracekit.inputs.read.records.roles import (
     names_kind,
 )
 from tracekit.inputs.read.tables.records import RecordTable, as_ids
-from tracekit.inputs.read.tables.selectors import parse_selector, spell_condition
+from tracekit.inputs.read.tables.selectors import Selector, parse_selector, spell_condition
 
 NOT_UNDERSTOOD = "tracekit could not tell what they mean"
 MAX_BYTES = 32 << 20
 MAX_FILES = 64
 MAX_LINES = 20
-MAX_OPTIONS = 3
+MAX_OPTIONS = 40
+MAX_VARIANTS = 4
+MAX_PROCESSES = 50
 WIDTH = 90
 MAX_KIND = 32
 MAX_EXAMPLE = 24
 SHARED = "every row"
+VARIANT_ROLES = ("label", "f", "raft.role", "commit.vote", "outcome")
+"""The roles of the columns that tell apart the rows of one kind, such as markers from transfers."""
 
 
 class Overview:
@@ -52,19 +65,37 @@ class Overview:
     ----------
     process, kind: the columns that seem to say who wrote a row, and what happened.
     counts: the number of rows of each kind.
+    draft: what was guessed for the tables, if anything.
     """
 
-    def __init__(self, files: Sequence[TableFile], *, is_whole: bool) -> None:
+    def __init__(
+        self, files: Sequence[TableFile], draft: MappingFile | None, *, is_whole: bool
+    ) -> None:
+        self.draft = draft
         self.tables = [file.records for file in files]
         self.is_whole = is_whole and all(file.is_whole for file in files)
         self._largest = max(self.tables, key=len)
         self._times = list_times(self._largest)
-        self.process = find_process(self._largest)
-        self.kind = find_kind(self._largest, [self.process])
+        named = find_process(self._largest)
+        self.process = self._find_guessed("process") or (
+            None if named and is_logical_clock(named) else named
+        )
+        self.kind = self._find_guessed("kind") or find_kind(self._largest, [self.process])
         self.counts: Counter[str] = Counter()
         self._examples: dict[str, list[dict[str, object]]] = {}
         for records in self.tables:
             self._add(records)
+
+    def _find_guessed(self, target: str) -> str | None:
+        """Returns the column that the draft takes a target from, if it is one for all rows."""
+        sources = in_own_columns(self.draft) if self.draft else []
+        columns = {name for one in sources if one.target == target for name in one.columns}
+        if self.draft and target == "kind" and len(columns - {MEANING}) != 1:
+            columns = {self.draft.label}
+        columns.discard(MEANING)
+        rows = self._largest.sampled
+        fills_all = len(columns) == 1 and all(columns <= row.keys() for row in rows)
+        return columns.pop() if fills_all else None
 
     def _add(self, records: RecordTable) -> None:
         cells = as_ids(records.cells(self.kind or ""))
@@ -154,17 +185,104 @@ class Overview:
         return f"{name} ({count(len(values), 'value')})"
 
     def _advise(self) -> Iterator[str]:
+        process = self.process or self._find_unnamed_process()
+        is_anonymous = self.draft and any(one.columns == (FILE,) for one in self.draft.sources)
+        if is_anonymous and process and len(self.tables) == 1:
+            yield "The guess found no process. If this column names it, add:"
+            yield _as_option(f"* => process={{{process}}}")
+        elif unitless := self._list_unitless():
+            yield "The guess lacks a unit. Add this, with ns, us, ms or s for UNIT:"
+            yield _as_option(f"* => {' '.join(unitless)}")
+        else:
+            yield from self._describe(process)
+
+    def _find_unnamed_process(self) -> str | None:
+        """Returns a column that every row fills with one of a few names, unless each file is one."""
+        for name in self._list_shared() if len(self.tables) == 1 else ():
+            has_role = is_logical_clock(name) or is_named(
+                name, "level", "outcome", "key", "raft.term", *VARIANT_ROLES
+            )
+            most = min(MAX_PROCESSES, len(self._largest) // 2)
+            if not has_role and 1 < count_values(self._largest, name) <= most:
+                return name
+        return None
+
+    def _list_unitless(self) -> list[str]:
+        """Returns a setting for each time without a unit, if the draft doubts nothing else."""
+        if not self.draft or not set() < self.draft.doubted <= set(TIME_TARGETS):
+            return []
+        times = [one for one in in_own_columns(self.draft) if one.target in TIME_TARGETS]
+        fields = {name: FIELD_OF.get(one.target) for one in times for name in one.columns}
+        return [
+            f"{fields[name]}_UNIT={{{name}}}"
+            for name, cells in self._largest.examples.items()
+            if fields.get(name) and lacks_unit(name, map(label, cells))
+        ]
+
+    def _describe(self, process: str | None) -> Iterator[str]:
+        """Yields a description that lacks only its verbs. What all rows agree on goes under `*`."""
+        chooser = FieldChooser(self._largest.examples, list(self.counts), self.draft)
+        fields = {}
+        for selector, rows in self._list_variants():
+            taken = (process, *selector.names)
+            filled = dict.fromkeys(name for row in rows for name in row if name not in taken)
+            fields[str(selector)] = chooser.choose(list(filled))
+        settings = {setting for own in fields.values() for setting in own.items()}
+        uses = Counter(field for field, _ in settings)
+        shared = {
+            field: name
+            for own in fields.values()
+            for field, name in own.items()
+            if uses[field] == 1
+        }
+        if process or len(self.tables) == 1:  # Otherwise each file is a process.
+            shared = {"process": process or "COLUMN", **shared}
+
+        options = [f"* => {_as_settings(shared)}"] if shared else []
+        for selector_text, own in list(fields.items())[:MAX_OPTIONS]:
+            rest = {field: name for field, name in own.items() if field not in shared}
+            options.append(f"{selector_text} => VERB {_as_settings(rest)}".rstrip())
         yield f"To check it, give each kind of row a verb ({shell.command('explain', 'tables')}):"
-        options = [f"* => process={{{self.process or 'COLUMN'}}}"]
-        if self.process is None and len(self.tables) > 1:  # Each file is a process.
-            options = []
-        words = (spell_condition(self.kind or "", kind) for kind in self._list_kinds() if kind)
-        selectors = list(filter(parse_selector, words))[:MAX_OPTIONS] or ["COLUMN=VALUE"]
-        options += [f"{selector} => VERB" for selector in selectors]
-        for option in options:
-            yield f"  {shell.quoted('--line', option)}"
+        yield from map(_as_option, options if fields else [*options, "COLUMN=VALUE => VERB"])
+        if self.draft:
+            yield "Verbs replace the guess, but not its doubts above: a row without a verb is not checked."
+            yield "If the guess only lacks a column, keep it and add --line '* => FIELD={COLUMN}'."
         if per := find_id(self._largest, [self.process, self.kind]):
             yield f"To follow each id instead: {shell.quoted('--per', per.replace(' ', '_'))}"
+
+    def _list_variants(self) -> Iterator[tuple[Selector, list[dict[str, object]]]]:
+        """Yields a selector and some rows for each kind, or for each sort of row within it."""
+        everywhere = self._list_shared()
+        for kind in filter(None, self._list_kinds()):
+            rows = self._examples[kind]
+            conditions = [(self.kind or "", kind)]
+            names = (
+                name for name in rows[0] if name != self.kind and is_named(name, *VARIANT_ROLES)
+            )
+            variants: dict[Selector, list[dict[str, object]]] = {}
+            for name in names:
+                values = {label(row.get(name, "")) for row in rows}
+                is_state = name in everywhere and is_named(name, "raft.role")
+                if (
+                    1 < len(values) <= MAX_VARIANTS
+                    and not is_state
+                    and not re.search(r"\d", "".join(values))
+                ):
+                    for row in rows:
+                        selector = Selector((*conditions, (name, label(row.get(name, "")))))
+                        variants.setdefault(selector, []).append(row)
+                    break
+            for selector, own in (variants or {Selector(tuple(conditions)): rows}).items():
+                if parse_selector(str(selector)):
+                    yield selector, own
+
+
+def _as_option(line: str) -> str:
+    return f"  {shell.quoted('--line', line)}"
+
+
+def _as_settings(columns: Mapping[str, str]) -> str:
+    return " ".join(f"{field}={{{name}}}" for field, name in columns.items())
 
 
 def open_tables(paths: Sequence[Path], max_bytes: int = MAX_BYTES) -> list[TableFile]:
@@ -181,12 +299,14 @@ def open_tables(paths: Sequence[Path], max_bytes: int = MAX_BYTES) -> list[Table
     return tables
 
 
-def survey_tables(paths: Sequence[Path], max_bytes: int = MAX_BYTES) -> Overview | None:
+def survey_tables(
+    paths: Sequence[Path], max_bytes: int = MAX_BYTES, draft: MappingFile | None = None
+) -> Overview | None:
     """Returns the overview of some files, unless most are not tables of cells."""
     tables = open_tables(paths, max_bytes)
     if 2 * len(tables) <= len(paths[:MAX_FILES]):
         return None
-    overview = Overview(tables, is_whole=len(paths) <= MAX_FILES)
+    overview = Overview(tables, draft, is_whole=len(paths) <= MAX_FILES)
     return None if overview.has_sentences and tables[0].records.table.has_lines else overview
 
 

@@ -18,18 +18,21 @@ from tracekit.inputs.find.process_names import name_files, rename_by_content
 from tracekit.inputs.open.text import read_start
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
+from tracekit.inputs.read.drafts.gate.whole_run import doubt_choices
 from tracekit.inputs.read.drafts.translation import implied_names, translate
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.recognize.choice import ByLines
 from tracekit.inputs.whole.one_file import read_file
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.accounts import joint_uses
+from tracekit.trace.provenance.guesses import PASS, guesses_among
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 
 MAX_BYTES = 1 << 18
 MAX_LINES = 30
 """Larger logs and longer drafts are not translated, since the test reads everything once more."""
+MAX_DOUBTS = 3
 PLACE = ("source", "line", "index", "time_ns")
 """The columns that an event has even if nothing of its line was understood."""
 IDS = ("op", "message", "snapshot.id")
@@ -61,11 +64,27 @@ def with_guessed_lines(
             described = {file: read_file(file, [choice]) for file in drafted}
             run = finish_run(join(_flatten(described)))
             all_are_used = all(use.count for use in joint_uses(run.accounts))
-            if all_are_used and have_same_events(join(_flatten(drafted)), run):
+            guessed = join(_flatten(drafted))
+            if all_are_used and have_same_events(guessed, run):
+                notes = _list_doubts(guessed)
                 return {
-                    file: _with_uses(traces, described[file]) for file, traces in drafted.items()
+                    file: _with_uses(traces, described[file], notes)
+                    for file, traces in drafted.items()
                 }
     return drafted
+
+
+def _list_doubts(run: Trace) -> list[str]:
+    """Says what keeps a draft from passing. Its lines do not carry that, and so they might pass."""
+    doubts = [*run.run.unread]
+    for guess in guesses_among(doubt_choices(run).inferred):
+        others = (other for other in guess.alternatives if other.reverses == (PASS,))
+        doubts += [other.evidence for other in others if "mapping" in guess.facts]
+    shapes = (shape for account in run.accounts for shape in account.shapes)
+    doubts += [f"{shape.place} was not understood" for shape in shapes if shape.fields]
+    return [f"still in doubt with these templates: {one}" for one in dict.fromkeys(doubts)][
+        :MAX_DOUBTS
+    ]
 
 
 def read_if_small(logs: Sequence[Path]) -> bytes | None:
@@ -136,7 +155,7 @@ def _flatten(files: Mapping[Path, list[Trace]]) -> list[Trace]:
     return [log for traces in files.values() for log in traces]
 
 
-def _with_uses(drafted: list[Trace], described: list[Trace]) -> list[Trace]:
+def _with_uses(drafted: list[Trace], described: list[Trace], notes: list[str]) -> list[Trace]:
     """Puts the uses of the templates in a file into the first of its accounts.
 
     An idle process has none.
@@ -145,5 +164,7 @@ def _with_uses(drafted: list[Trace], described: list[Trace]) -> list[Trace]:
         return drafted
     first, *others = drafted
     uses = joint_uses(account for log in described for account in log.accounts)
-    account = replace(first.accounts[0], templates=tuple(uses))
+    account = replace(
+        first.accounts[0], templates=tuple(uses), notes=(*notes, *first.accounts[0].notes)
+    )
     return [replace(first, accounts=(account, *first.accounts[1:])), *others]

@@ -25,7 +25,7 @@ NEEDLESS_FOR = {
     "raft.vote": (*_OF_TERMS, "raft.commit-index-monotonic", "raft.log-matching"),
     "commit.vote": ("atomic-commit.agreement", "atomic-commit.irrevocable"),
     "snapshot.messages": (),
-    "replica.digest": (LINEARIZABLE,),
+    "replica.value": (LINEARIZABLE,),
     "lamport": ("clock.vector", "channel.delivery"),
     "vclock": ("clock.lamport", "channel.delivery"),
     "carried.lamport": ("clock.vector", "channel.delivery"),

@@ -6,7 +6,7 @@ The words are in ``english/words.toml``.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from functools import cache, lru_cache, reduce
 from operator import getitem
 from typing import Any
@@ -192,6 +192,20 @@ def is_logical_clock(path: str) -> bool:
     return is_inside or has_word(name, "@logical")
 
 
+def name_clock(path: str, cells: Collection[str]) -> str | None:
+    """Returns the field of the logical clock that a column is named like, if it is."""
+    if not is_logical_clock(path):
+        is_time = any(re.search(r"\d[.:]\d|\d{10}", cell) for cell in cells)
+        if is_time or not is_named(path, "lamport", "vclock"):  # A `clock` may be a wall clock.
+            return None
+    has_several = any(re.search(r"\d\D+\d", cell.replace(".0", "")) for cell in cells)
+    return (
+        "vclock"
+        if has_several or has_word(path.replace(".", "_"), "vector vclock vc")
+        else "lamport"
+    )
+
+
 @cache
 def rank(path: str, role: str) -> int | None:
     """Ranks how well a column's name suggests a role. 0 is best, and None means not at all."""
@@ -258,6 +272,13 @@ def plain_numbers(texts: Iterable[str]) -> list[str]:
         notation = notation_of(column, EITHER_MARK) or EITHER_MARK
         cells = in_plain_notation(column, notation).to_pylist()
     return [re.sub(r"^(\d{16,})\.0+$", r"\1", without_exponent(cell)) for cell in cells]
+
+
+def lacks_unit(path: str, texts: Iterable[str]) -> bool:
+    """Whether a column has plain numbers whose unit neither its name nor their size shows."""
+    numbers = plain_numbers(texts)
+    is_plain = all(re.fullmatch(r"-?[\d.]+", text) and not is_since_1970(text) for text in numbers)
+    return is_plain and not UNIT_WORDS.keys() & words(path)[-1:]
 
 
 def unit_of(path: str, texts: Iterable[str]) -> str | None:

@@ -26,6 +26,7 @@ from tracekit.inputs.read.drafts.guesses import (
     is_logical_clock,
     is_named,
     is_since_1970,
+    lacks_unit,
     looks_like_raft,
     meaning,
     outcome_of,
@@ -315,12 +316,8 @@ class LogColumns:
         return units
 
     def has_guessed_unit(self, path: str) -> bool:
-        """Whether a column has plain numbers whose unit neither its name nor their size shows."""
-        texts = plain_numbers(self.examples(path))
-        is_plain = all(
-            re.fullmatch(r"-?[\d.]+", text) and not is_since_1970(text) for text in texts
-        )
-        return path in self.units and is_plain and not UNIT_WORDS.keys() & words(path)[-1:]
+        """Whether a column may hold times, but does not show their unit."""
+        return path in self.units and lacks_unit(path, self.examples(path))
 
     def time_column(self, role: str, rows: Bool) -> str | None:
         """Returns the column that has the start, end, duration or time of the given rows."""

@@ -11,6 +11,7 @@ The draft is made from that view and applied to it, so the rest of the guess ada
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -22,7 +23,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.arithmetic import is_range, is_sum
 from tracekit.inputs.read.language.description import NO_VERB, TIME_FIELD
 from tracekit.inputs.read.language.line import REFERENCE, Line, invalid_line, parse_line
-from tracekit.inputs.read.language.mapping import Source
+from tracekit.inputs.read.language.mapping import MappingFile, Source
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.inputs.read.tables.records import RecordTable, describe_filled
@@ -143,6 +144,16 @@ def _name_column(field: str, line: Line) -> str:
         want = ", ".join(nearest(field, FIELDS) or FIELDS)
         raise invalid_line(f"a guess has no field `{field}` to correct", line.at, want=want)
     return USUAL_NAMES.get(field, field)
+
+
+def in_own_columns(draft: MappingFile) -> list[Source]:
+    """Returns a draft's sources, with the table's own columns in place of the corrected ones."""
+    settings = parse_corrections(draft.layout.corrections).columns
+    own = {name: one[1:-1] if REFERENCE.fullmatch(one) else one for name, one in settings.items()}
+    return [
+        replace(source, columns=tuple(own.get(name, name) for name in source.columns))
+        for source in draft.sources
+    ]
 
 
 def spell_source(source: Source) -> str | None:

@@ -82,7 +82,13 @@ class Guesses:
         """Records each line of a draft, and each line for which the mapping has another reading."""
         mapping = self.mapping
         written: dict[str, str] = {}
-        for source in (*mapping.operation, *mapping.sources):  # Calls matter most.
+        sources = list(mapping.sources)
+        if mapping.layout.corrections:
+            from tracekit.inputs.read.language.corrections import in_own_columns
+
+            sources = in_own_columns(mapping)
+        calls = sources[len(sources) - len(mapping.operation) :]
+        for source in (*calls, *sources):  # Calls matter most.
             written.setdefault(source.target, _describe(source))
 
         # `doubt_choices` tests these against the whole run.

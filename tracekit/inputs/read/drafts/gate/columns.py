@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
-from tracekit.inputs.read.drafts.guesses import has_word, is_logical_clock, is_named, rank
+from tracekit.inputs.read.drafts.guesses import has_word, is_named, name_clock, rank
 from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
 from tracekit.inputs.read.drafts.parts import Part
@@ -13,7 +12,7 @@ from tracekit.inputs.read.drafts.parts import Part
 STATES = {
     "raft.entry_terms": ("log entries", "@raft.log"),
     "snapshot.messages": ("channel states", "@channel @in_flight inflight"),
-    "replica.digest": ("the states of replicas", "state"),
+    "replica.value": ("the states of replicas", "state"),
 }
 """By field, what it holds, and the words in the name of a column that has it."""
 OWN_ROLES = {"process": ("process", "client"), "lamport": ("lamport",), "vclock": ("vclock",)}
@@ -46,27 +45,17 @@ def _question_unused(log: LogColumns, path: str, targets: set[str]) -> Iterator[
     cells = log.examples(path)
     clock = name_clock(path, cells)
     # A store's clock may be a version, which no check of clocks fits.
-    if clock and clock not in targets and targets.isdisjoint(("f", "replica.digest")):
+    if (
+        clock
+        and clock not in targets
+        and targets.isdisjoint(("f", "replica.value", "replica.digest"))
+    ):
         yield OpenQuestion("unread", clock, f"`{path}` is named like a clock, but is not checked.")
 
     are_collections = all(cell.startswith(("[", "{")) for cell in cells)
     for field, (what, spec) in STATES.items():
         if are_collections and field not in targets and has_word(path, spec):
             yield OpenQuestion("unread", field, f"`{path}` seems to have {what}, but is not read.")
-
-
-def name_clock(path: str, cells: Sequence[str]) -> str | None:
-    """Returns the field of the logical clock that a column is named like, if it is."""
-    if not is_logical_clock(path):
-        is_time = any(re.search(r"\d[.:]\d|\d{10}", cell) for cell in cells)
-        if is_time or not is_named(path, "lamport", "vclock"):  # A `clock` may be a wall clock.
-            return None
-    has_several = any(re.search(r"\d\D+\d", cell.replace(".0", "")) for cell in cells)
-    return (
-        "vclock"
-        if has_several or has_word(path.replace(".", "_"), "vector vclock vc")
-        else "lamport"
-    )
 
 
 def _question_roles(part: Part) -> Iterator[OpenQuestion]:

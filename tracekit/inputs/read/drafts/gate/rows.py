@@ -13,9 +13,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 
-from tracekit.base.spelling import letters_of
-from tracekit.inputs.read.drafts.gate.columns import name_clock
-from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_named, meaning
+from tracekit.base.spelling import letters_of, split_words
+from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_named, meaning, name_clock
 from tracekit.inputs.read.drafts.log_columns import LogColumns, inline
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
 from tracekit.inputs.read.drafts.parts import Part
@@ -85,27 +84,38 @@ def _repeats(log: LogColumns, row: int, cell: str | None, used: Sequence[str]) -
 
 
 def _find_shared_meanings(log: LogColumns, part: Part, column: str) -> Iterator[Suspicion]:
-    """Yields each pair of labels with one meaning, other than a send or a receive."""
-    table = part.log.table
+    """Yields the labels that share a meaning, other than that of a send or a receive."""
     by_meaning = defaultdict(list)
-    for label in part.log.words(column):
-        rows = table.column(column).among([label])
-        meant = (
-            "".join(part.log.labels(MEANING, rows)) if part.log.templates else meaning(label, CALLS)
-        )
-        kinds = part.columns.get("kind")
-        kind = frozenset(
-            kinds.only(log.table.column(column).among([label])).labels if kinds else ()
-        )
+    for label, _ in part.log.words(column).most_common():
+        meant = _find_meaning(part.log, column, label)
         if (
             meant
             and not meant.startswith(("send", "receive"))
             and (part.log.label or "f" in part.columns)
         ):
-            by_meaning[meant, kind].append(label)
+            rows = log.table.column(column).among([label])
+            kinds = part.columns["kind"].only(rows).labels if "kind" in part.columns else ()
+            by_meaning[meant, frozenset(kinds)].append(label)
 
     for labels in by_meaning.values():
-        for first, second in combinations(sorted(labels), 2):
-            if letters_of(first) != letters_of(second):
-                because = f"`{first}` and `{second}` were given one meaning"
-                yield Suspicion((first, second), ANY_FIELD, because)
+        for common, rare in combinations(labels, 2):
+            if letters_of(common) == letters_of(rare):
+                continue
+            # With other words and other cells, `gave_up` is suspect even without `released` in sight.
+            share_a_word = not set(split_words(common)).isdisjoint(split_words(rare))
+            is_alike = share_a_word or _list_filled(log, column, common) == _list_filled(
+                log, column, rare
+            )
+            because = f"`{common}` and `{rare}` were given one meaning"
+            yield Suspicion((common, rare) if is_alike else (rare,), ANY_FIELD, because)
+
+
+def _find_meaning(log: LogColumns, column: str, label: str) -> str | None:
+    if not log.templates:
+        return meaning(label, CALLS)
+    return min(log.labels(MEANING, log.table.column(column).among([label])), default=None)
+
+
+def _list_filled(log: LogColumns, column: str, label: str) -> list[str]:
+    rows = log.table.column(column).among([label])
+    return [path for path in log.paths if log.present(path)[rows].any()]

@@ -59,7 +59,7 @@ def _uncontested_locks(run: Trace) -> Alternative | None:
 def _unread_writes(run: Trace) -> Alternative | None:
     """Finds a store in which nothing ties the reads to the writes. Any lines can be read as one."""
     f = run.get("f")
-    if f is None or "replica.digest" in run or "txn" in run:
+    if f is None or not {"replica.value", "replica.digest", "txn"}.isdisjoint(run.columns):
         return None
     calls = Values.of_column(f, len(run))
     if not {"read", "write", "delete"}.issuperset(calls.labels):

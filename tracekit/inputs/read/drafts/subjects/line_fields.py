@@ -1,0 +1,107 @@
+"""Chooses the columns for the fields of ``--line``, so that a description lacks only its verbs.
+
+A verb ignores the fields that it does not take. So each kind of row gets every field of the table's
+subjects for which it has a column, whatever its verb will be.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+
+from tracekit.inputs.parse.values import label
+from tracekit.inputs.read.drafts.guesses import (
+    UNIT_WORDS,
+    has_word,
+    is_named,
+    lacks_unit,
+    name_clock,
+    rank,
+    unit_of,
+)
+from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns
+from tracekit.inputs.read.language.mapping import MappingFile
+
+CLOCKS = {"lamport": "", "vclock": "", "stamp": ""}
+MESSAGES = {"message": "message", "peer": "to from peer"}
+TIMES = {"start": "start", "took": "duration", "time": "end time"}
+RAFT = {
+    "term": "raft.term",
+    "entry_term": "raft.entry_term",
+    "index": "raft.index raft.commit raft.first",
+    "candidate": "raft.vote candidate",
+    "command": "smr.command",
+}
+SNAPSHOTS = {"snapshot": "snapshot.id", **MESSAGES, "value": "contents amount balance"}
+LOCKS = {"lock": "lock.name", "token": "lock.token"}
+STORES = {"key": "key", "request": "op", "old": "expected", "outcome": "outcome"}
+STORES |= {"value": "argument answer", "result": "answer", **TIMES}
+"""By field, the roles of the columns that may give it. The first field has the first choice."""
+
+
+class FieldChooser:
+    """Chooses among the columns of one table.
+
+    examples: some cells of each column.
+    labels: the kinds of its rows.
+    draft: what was guessed for the table, if anything. Its choices come before those by name.
+    """
+
+    def __init__(
+        self,
+        examples: Mapping[str, Sequence[object]],
+        labels: Sequence[str],
+        draft: MappingFile | None,
+    ) -> None:
+        self.cells = {path: list(map(label, cells)) for path, cells in examples.items()}
+        self.guessed = defaultdict[str | None, list[str]](list)
+        for source in in_own_columns(draft) if draft else ():
+            self.guessed[FIELD_OF.get(source.target)] += source.columns
+        self.roles = CLOCKS | self._list_roles([*examples, *labels])
+
+    def _list_roles(self, names: Sequence[str]) -> dict[str, str]:
+        if any(is_named(path, "raft.term") for path in self.cells):
+            return RAFT
+        if any(has_word(name, "@marker @snapshot @channel") for name in names):
+            return SNAPSHOTS
+        if any(has_word(name, "@lock") for name in names):
+            return LOCKS | MESSAGES
+        has_txn = any(is_named(path, "commit.txn") for path in self.cells)
+        has_key = any(is_named(path, "key") for path in self.cells)
+        has_clock = any(name_clock(path, cells) for path, cells in self.cells.items())
+        roles = {"txn": "commit.txn"} if has_txn else {}
+        if has_clock or not (has_key or has_txn):
+            roles |= MESSAGES
+        return roles | STORES if has_key else roles
+
+    def choose(self, paths: Sequence[str]) -> dict[str, str]:
+        """Returns the column of each field, among those that one kind of row fills."""
+        chosen: dict[str, str] = {}
+        for field in self.roles:
+            # A clock may have a column for each of its components.
+            filled = {*paths, *(path.rpartition(".")[0] for path in paths)} - {*chosen.values()}
+            candidates = [*self.guessed[field], *self._rank(field, paths)]
+            if path := next((path for path in candidates if path in filled), None):
+                chosen[field] = path
+        if "took" in chosen and lacks_unit(chosen["took"], self.cells[chosen["took"]]):
+            del chosen["took"]  # In a wrong unit, it would excuse a violation or invent one.
+        return {self._add_unit(field, path): path for field, path in chosen.items()}
+
+    def _rank(self, field: str, paths: Sequence[str]) -> list[str]:
+        if field in CLOCKS:
+            clocks = {path: name_clock(path, self.cells.get(path, ())) for path in paths}
+            carried = [path for path in paths if clocks[path] and has_word(path, "@carried")]
+            own = [path for path in paths if clocks[path] == field and path not in carried]
+            wholes = [path.rpartition(".")[0] or path for path in own if field == "vclock"]
+            return carried if field == "stamp" else wholes or own
+        ranks = [
+            (place, at, path)
+            for place, role in enumerate(self.roles[field].split())
+            for path in paths
+            if (at := rank(path, role)) is not None
+        ]
+        return [path for _, _, path in sorted(ranks)]
+
+    def _add_unit(self, field: str, path: str) -> str:
+        unit = unit_of(path, self.cells.get(path, ())) if field in TIMES else None
+        return f"{field}_{unit}" if unit in UNIT_WORDS else field
