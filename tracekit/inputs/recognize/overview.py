@@ -9,7 +9,7 @@ every row         who (5 values), at (a time)
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -26,8 +26,8 @@ from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
 from tracekit.inputs.parse.values import label, with_strings
 from tracekit.inputs.read.drafts.guesses import is_logical_clock, is_named, lacks_unit
 from tracekit.inputs.read.drafts.subjects.line_fields import FieldChooser
-from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns
-from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns, spell_setting
+from tracekit.inputs.read.language.mapping import MappingFile, braces
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.events.column_reader import TIME_TARGETS
 from tracekit.inputs.read.mappings.rows.table import FILE
@@ -43,6 +43,7 @@ from tracekit.inputs.read.records.roles import (
 from tracekit.inputs.read.tables.records import RecordTable, as_ids
 from tracekit.inputs.read.tables.selectors import Selector, parse_selector, spell_condition
 
+Rows = list[dict[str, object]]
 NOT_UNDERSTOOD = "tracekit could not tell what they mean"
 MAX_BYTES = 32 << 20
 MAX_FILES = 64
@@ -82,7 +83,7 @@ class Overview:
         )
         self.kind = self._find_guessed("kind") or find_kind(self._largest, [self.process])
         self.counts: Counter[str] = Counter()
-        self._examples: dict[str, list[dict[str, object]]] = {}
+        self._examples: dict[str, Rows] = {}
         for records in self.tables:
             self._add(records)
 
@@ -94,7 +95,8 @@ class Overview:
             columns = {self.draft.label}
         columns.discard(MEANING)
         rows = self._largest.sampled
-        fills_all = len(columns) == 1 and all(columns <= row.keys() for row in rows)
+        parts = {part for name in columns for part in braces(name)[1::2] or [name]}
+        fills_all = len(columns) == 1 and all(parts <= row.keys() for row in rows)
         return columns.pop() if fills_all else None
 
     def _add(self, records: RecordTable) -> None:
@@ -189,7 +191,7 @@ class Overview:
         is_anonymous = self.draft and any(one.columns == (FILE,) for one in self.draft.sources)
         if is_anonymous and process and len(self.tables) == 1:
             yield "The guess found no process. If this column names it, add:"
-            yield _as_option(f"* => process={{{process}}}")
+            yield _as_option(f"* => {spell_setting('process', process)}")
         elif unitless := self._list_unitless():
             yield "The guess lacks a unit. Add this, with ns, us, ms or s for UNIT:"
             yield _as_option(f"* => {' '.join(unitless)}")
@@ -222,59 +224,59 @@ class Overview:
     def _describe(self, process: str | None) -> Iterator[str]:
         """Yields a description that lacks only its verbs. What all rows agree on goes under `*`."""
         chooser = FieldChooser(self._largest.examples, list(self.counts), self.draft)
-        fields = {}
-        for selector, rows in self._list_variants():
-            taken = (process, *selector.names)
-            filled = dict.fromkeys(name for row in rows for name in row if name not in taken)
-            fields[str(selector)] = chooser.choose(list(filled))
-        settings = {setting for own in fields.values() for setting in own.items()}
-        uses = Counter(field for field, _ in settings)
-        shared = {
-            field: name
-            for own in fields.values()
-            for field, name in own.items()
-            if uses[field] == 1
+        variants = dict(self._list_variants(chooser))
+        fields = {
+            one: chooser.choose(rows, (process, *one.names)) for one, rows in variants.items()
         }
+
+        def is_shared(field: str, name: str) -> bool:
+            """Whether each kind of row either has this setting, or has no use for the field."""
+            unfilled = {
+                one for one, rows in variants.items() if all(name not in row for row in rows)
+            }
+            return all(
+                own.get(field, name if one in unfilled else "") == name
+                for one, own in fields.items()
+            )
+
+        settings = (setting for own in fields.values() for setting in own.items())
+        shared = {field: name for field, name in settings if is_shared(field, name)}
         if process or len(self.tables) == 1:  # Otherwise each file is a process.
             shared = {"process": process or "COLUMN", **shared}
 
         options = [f"* => {_as_settings(shared)}"] if shared else []
-        for selector_text, own in list(fields.items())[:MAX_OPTIONS]:
+        for selector, own in list(fields.items())[:MAX_OPTIONS]:
             rest = {field: name for field, name in own.items() if field not in shared}
-            options.append(f"{selector_text} => VERB {_as_settings(rest)}".rstrip())
+            options.append(f"{selector} => VERB {_as_settings(rest)}".rstrip())
         yield f"To check it, give each kind of row a verb ({shell.command('explain', 'tables')}):"
         yield from map(_as_option, options if fields else [*options, "COLUMN=VALUE => VERB"])
         if self.draft:
-            yield "Verbs replace the guess, but not its doubts above: a row without a verb is not checked."
+            yield "Verbs replace the guess and drop its doubts, so cover the rows that are in doubt above."
             yield "If the guess only lacks a column, keep it and add --line '* => FIELD={COLUMN}'."
         if per := find_id(self._largest, [self.process, self.kind]):
             yield f"To follow each id instead: {shell.quoted('--per', per.replace(' ', '_'))}"
 
-    def _list_variants(self) -> Iterator[tuple[Selector, list[dict[str, object]]]]:
+    def _list_variants(self, chooser: FieldChooser) -> Iterator[tuple[Selector, Rows]]:
         """Yields a selector and some rows for each kind, or for each sort of row within it."""
-        everywhere = self._list_shared()
         for kind in filter(None, self._list_kinds()):
             rows = self._examples[kind]
-            conditions = [(self.kind or "", kind)]
-            names = (
-                name for name in rows[0] if name != self.kind and is_named(name, *VARIANT_ROLES)
+            taken = [self.kind, *chooser.choose(rows, [self.kind]).values()]
+            column = next(
+                (name for name in rows[0] if name not in taken and self._divides(name, rows)), None
             )
-            variants: dict[Selector, list[dict[str, object]]] = {}
-            for name in names:
-                values = {label(row.get(name, "")) for row in rows}
-                is_state = name in everywhere and is_named(name, "raft.role")
-                if (
-                    1 < len(values) <= MAX_VARIANTS
-                    and not is_state
-                    and not re.search(r"\d", "".join(values))
-                ):
-                    for row in rows:
-                        selector = Selector((*conditions, (name, label(row.get(name, "")))))
-                        variants.setdefault(selector, []).append(row)
-                    break
-            for selector, own in (variants or {Selector(tuple(conditions)): rows}).items():
-                if parse_selector(str(selector)):
-                    yield selector, own
+            variants = defaultdict(list)
+            for row in rows:
+                condition = [(column, label(row.get(column, "")))] if column else []
+                variants[Selector(((self.kind or "", kind), *condition))].append(row)
+            yield from (one for one in variants.items() if parse_selector(str(one[0])))
+
+    def _divides(self, name: str, rows: Rows) -> bool:
+        """Whether a column has a few words that say more about what some rows are."""
+        is_state = is_named(name, "raft.role") and name in self._list_shared()
+        if is_state or not is_named(name, *VARIANT_ROLES):
+            return False
+        words = {label(row.get(name, "")) for row in rows}
+        return 1 < len(words) <= MAX_VARIANTS and not re.search(r"\d", "".join(words))
 
 
 def _as_option(line: str) -> str:
@@ -282,7 +284,7 @@ def _as_option(line: str) -> str:
 
 
 def _as_settings(columns: Mapping[str, str]) -> str:
-    return " ".join(f"{field}={{{name}}}" for field, name in columns.items())
+    return " ".join(spell_setting(field, name) for field, name in columns.items())
 
 
 def open_tables(paths: Sequence[Path], max_bytes: int = MAX_BYTES) -> list[TableFile]:

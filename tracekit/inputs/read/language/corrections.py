@@ -165,8 +165,12 @@ def spell_source(source: Source) -> str | None:
     if source.members and field == "entry_terms":
         field = "entry_term"
     unit = f"_{source.unit}" if source.unit in ("ns", "us", "ms", "s") else ""
-    setting = columns[0] if "{" in columns[0] else f"{{{columns[0]}}}"
-    return f"{field}{unit}={setting}"
+    return spell_setting(field + unit, columns[0])
+
+
+def spell_setting(field: str, column: str) -> str:
+    """Writes ``field={column}``. A mapping's column may have braces already, as ``{a}/{b}`` has."""
+    return f"{field}={column}" if "{" in column else f"{field}={{{column}}}"
 
 
 def _as_records(table: LogTable) -> RecordTable:

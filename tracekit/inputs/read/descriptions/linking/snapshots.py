@@ -82,6 +82,8 @@ def complete_snapshots(trace: Trace, in_flight: str) -> Trace:
 
     in_flight: `BY_CHANNEL`, `BY_PROCESS`, or empty.
     """
+    if LISTED in trace and not trace.columns[LISTED].filled.any():  # It would not be a list.
+        trace = replace(trace, columns={k: v for k, v in trace.columns.items() if k != LISTED})
     steps = list(_read_steps(trace))
     if not steps:
         return trace

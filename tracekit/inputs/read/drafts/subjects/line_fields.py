@@ -7,7 +7,7 @@ subjects for which it has a column, whatever its verb will be.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from tracekit.inputs.parse.values import label
 from tracekit.inputs.read.drafts.guesses import (
@@ -16,11 +16,13 @@ from tracekit.inputs.read.drafts.guesses import (
     is_named,
     lacks_unit,
     name_clock,
+    outcome_of,
     rank,
     unit_of,
 )
 from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns
 from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.mappings.events.channels import LISTED
 
 CLOCKS = {"lamport": "", "vclock": "", "stamp": ""}
 MESSAGES = {"message": "message", "peer": "to from peer"}
@@ -56,7 +58,8 @@ class FieldChooser:
         self.cells = {path: list(map(label, cells)) for path, cells in examples.items()}
         self.guessed = defaultdict[str | None, list[str]](list)
         for source in in_own_columns(draft) if draft else ():
-            self.guessed[FIELD_OF.get(source.target)] += source.columns
+            field = "message" if source.target == LISTED else FIELD_OF.get(source.target)
+            self.guessed[field] += source.columns
         self.roles = CLOCKS | self._list_roles([*examples, *labels])
 
     def _list_roles(self, names: Sequence[str]) -> dict[str, str]:
@@ -74,13 +77,20 @@ class FieldChooser:
             roles |= MESSAGES
         return roles | STORES if has_key else roles
 
-    def choose(self, paths: Sequence[str]) -> dict[str, str]:
-        """Returns the column of each field, among those that one kind of row fills."""
+    def choose(
+        self, rows: Sequence[Mapping[str, object]], taken: Collection[str | None]
+    ) -> dict[str, str]:
+        """Returns the column of each field, among the free ones that some rows of one kind fill."""
+        paths = list(dict.fromkeys(path for row in rows for path in row if path not in taken))
         chosen: dict[str, str] = {}
         for field in self.roles:
             # A clock may have a column for each of its components.
             filled = {*paths, *(path.rpartition(".")[0] for path in paths)} - {*chosen.values()}
-            candidates = [*self.guessed[field], *self._rank(field, paths)]
+            candidates = self.guessed[field]
+            if field != "message" or not candidates:  # By its name, any id may be a message's.
+                candidates = [*candidates, *self._rank(field, paths)]
+            if field == "outcome":
+                candidates = [path for path in candidates if not _has_results(path, rows)]
             if path := next((path for path in candidates if path in filled), None):
                 chosen[field] = path
         if "took" in chosen and lacks_unit(chosen["took"], self.cells[chosen["took"]]):
@@ -94,6 +104,8 @@ class FieldChooser:
             own = [path for path in paths if clocks[path] == field and path not in carried]
             wholes = [path.rpartition(".")[0] or path for path in own if field == "vclock"]
             return carried if field == "stamp" else wholes or own
+        if field not in TIMES:
+            paths = [path for path in paths if not is_named(path, "duration")]
         ranks = [
             (place, at, path)
             for place, role in enumerate(self.roles[field].split())
@@ -105,3 +117,11 @@ class FieldChooser:
     def _add_unit(self, field: str, path: str) -> str:
         unit = unit_of(path, self.cells.get(path, ())) if field in TIMES else None
         return f"{field}_{unit}" if unit in UNIT_WORDS else field
+
+
+def _has_results(path: str, rows: Sequence[Mapping[str, object]]) -> bool:
+    """Whether a column such as `result` has what these rows have read, and not how they ended."""
+    cells = (label(row[path]) for row in rows if path in row)
+    return is_named(path, "answer") and any(
+        cell.isdecimal() or not outcome_of(cell) for cell in cells
+    )
