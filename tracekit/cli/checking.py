@@ -314,8 +314,9 @@ def _suggest_lines(
         accounts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
         if run.result.verdict is not Verdict.UNKNOWN or not accounts:
             continue
-        from tracekit.inputs.recognize.overview import survey_tables
         from tracekit.inputs.recognize.suggestions import LogShapes
+        from tracekit.inputs.recognize.tables.advice import advise
+        from tracekit.inputs.recognize.tables.overview import survey_tables
 
         own = [files[path] for path in run.files if path in files]
         checked_nothing = all(
@@ -332,7 +333,7 @@ def _suggest_lines(
             draft = draft or drafts.get(run.files)
 
     if misread and (overview := survey_tables(misread, draft=draft)):
-        warn(f"\n{overview}")
+        warn(f"\n{advise(overview)}")
     elif logs and (log_shapes := LogShapes(logs)).shapes:
         warn(f"\n{log_shapes.as_options()}")
 

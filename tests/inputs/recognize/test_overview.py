@@ -8,7 +8,7 @@ import pytest
 import tracekit
 from tests.inputs.read.descriptions.support import command
 from tests.laws.containers import FILES, as_csv, as_frame, as_json_lines, as_parquet
-from tracekit.inputs.recognize.overview import survey_tables
+from tracekit.inputs.recognize.tables.overview import survey_tables
 
 pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
 KINDS = [{"what": "shelved", "era": 2, "bay": 7, "cargo": "x=1"}] * 12

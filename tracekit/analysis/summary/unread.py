@@ -15,7 +15,7 @@ from tracekit.english.headers import shorten_line
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.files import choose_logs, open_logs
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.overview import NOT_UNDERSTOOD
+from tracekit.inputs.recognize.tables.overview import NOT_UNDERSTOOD
 
 WIDTH = 91
 """An error's labels take the rest of a line."""

@@ -9,7 +9,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from tracekit.analysis.verdicts.doubts import GIVE_VERBS
-from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_table, list_labels
+from tracekit.analysis.verdicts.draft_suspicions import (
+    drafts_of,
+    guesses_from_table,
+    list_labels,
+    list_rows,
+)
 from tracekit.base import shell
 from tracekit.base.statements import Why, has_code
 from tracekit.base.words import listed
@@ -90,31 +95,30 @@ def describe_guess(violation: Violation, trace: Trace, is_read: Callable[[str], 
     drafts = [draft for draft in drafts_of(trace) if draft.path == UNSAVED]
     if not any(map(guesses_from_table, drafts)):
         return OF_TEMPLATES if drafts else ""
-    rows = filter(lambda row: row is not None, (trace.find(one.event) for one in violation.events))
-    recorded = {field for row in rows for field in trace.fields(row) if is_read(field)}
-    columns: dict[str | None, None] = {}
-    meanings = {}
-    for draft in drafts:
-        sources = (
-            one
-            for one in in_own_columns(draft)
-            if AS_RECORDED.get(one.target, one.target) in {"process", *recorded}
-        )
-        columns |= dict.fromkeys(map(spell_source, sources))
-        for label in list_labels(violation, trace):
-            meanings[label] = _find_meaning(label, draft)
-    guesses = [" ".join(filter(None, columns))]
-    guesses += [f"`{label}` means {meant}" for label, meant in meanings.items() if meant]
-    return f"This rests on a guess: {'; '.join(filter(None, guesses))}. {HOW_TO_CORRECT}"
+    recorded = {field for row in list_rows(violation, trace) for field in trace.fields(row)}
+    fields = {"process", *filter(is_read, recorded)}
+    settings = []
+    meanings = []
+    for draft in filter(guesses_from_table, drafts):
+        sources = in_own_columns(draft)
+        settings += [
+            spell_source(one)
+            for one in sources
+            if AS_RECORDED.get(one.target, one.target) in fields
+        ]
+        meanings += [_describe_label(label, draft) for label in list_labels(violation, trace)]
+    columns = " ".join(filter(None, dict.fromkeys(settings)))
+    guesses = filter(None, dict.fromkeys([columns, *meanings]))
+    return f"This rests on a guess: {'; '.join(guesses)}. {HOW_TO_CORRECT}"
 
 
-def _find_meaning(label: str, draft: MappingFile) -> str | None:
-    if templates := draft.layout.templates.get(draft.label):
-        return next(
-            iter(apply_templates(templates, Values.constant(label, 1))[MEANING].labels), None
-        )
+def _describe_label(label: str, draft: MappingFile) -> str | None:
+    """Says what a draft takes a label to mean, if it has given it a meaning."""
     translations = (one.values or {} for one in draft.sources if draft.label in one.columns)
-    return next((str(values[label]) for values in translations if label in values), None)
+    meanings = [values[label] for values in translations if label in values]
+    if templates := draft.layout.templates.get(draft.label):
+        meanings = apply_templates(templates, Values.constant(label, 1))[MEANING].labels
+    return f"`{label}` means {' '.join(map(str, meanings))}" if meanings else None
 
 
 def steps_to_confirm(

@@ -131,12 +131,17 @@ def _sift_by_lines(
     return tuple(plain), first_reason
 
 
+def list_rows(violation: Violation, trace: Trace) -> list[int]:
+    """Returns the rows of a violation's witness."""
+    rows = (trace.find(one.event) for one in violation.events)
+    return [row for row in rows if row is not None]
+
+
 def list_labels(violation: Violation, trace: Trace) -> list[str]:
     """Returns the labels of a witness's rows, if they are rows of a drafted table."""
     column = trace.get(LABEL)
-    rows = (trace.find(one.event) for one in violation.events)
-    labels = (column.at(row) for row in rows if column is not None and row is not None)
-    return list(dict.fromkeys(filter(None, labels)))
+    labels = map(column.at, list_rows(violation, trace)) if column else ()
+    return [str(label) for label in dict.fromkeys(labels) if label]
 
 
 def _doubt_labels(violation: Violation, trace: Trace, is_read: Callable[[str], bool]) -> str:

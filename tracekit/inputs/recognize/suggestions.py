@@ -35,8 +35,9 @@ from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.read.language.verbs import describe_verbs
 from tracekit.inputs.read.tables.records import describe_filled
 from tracekit.inputs.read.tables.selectors import parse_members, parse_selector
-from tracekit.inputs.recognize.overview import open_tables, survey_tables
 from tracekit.inputs.recognize.server_line import Stage, stage_of
+from tracekit.inputs.recognize.tables.advice import advise
+from tracekit.inputs.recognize.tables.overview import open_tables, survey_tables
 from tracekit.trace.parquet import MAGIC
 
 MAX_BYTES = 2 << 20
@@ -305,7 +306,7 @@ def suggest_lines(
         errors[path].help = ASK_FOR_DRAFT
     readable = {files[path]: error for path, error in errors.items() if path in files}
     if overview := survey_tables(list(readable)):
-        first = _speak_for_all(readable.values(), overview.summary, str(overview), undrafted)
+        first = _speak_for_all(readable.values(), overview.summary, advise(overview), undrafted)
         for path, error in errors.items():
             if path not in undrafted or error.code == "TK103":  # A draft may yet read the others.
                 error.summary = "the table needs a description"

@@ -259,13 +259,14 @@ def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) 
             for one in trace.accounts
         )
         return replace(trace, accounts=tuple(accounts))
-    from tracekit.inputs.recognize.overview import survey_tables
     from tracekit.inputs.recognize.suggestions import suggest_columns
+    from tracekit.inputs.recognize.tables.advice import advise
+    from tracekit.inputs.recognize.tables.overview import survey_tables
 
     if choices:
         raise suggest_columns(errors["table"], [file])
     if overview := survey_tables([file]):
-        advice = f"{overview}\nIn Python, pass these as lines=[...]."
+        advice = f"{advise(overview)}\nIn Python, pass these as lines=[...]."
         summary = "the table has neither events nor operations"
         raise TracekitError("TK320", summary, found=overview.summary, help=advice)
     raise TracekitError(

@@ -116,7 +116,7 @@ class Corrections:
 def parse_corrections(texts: Sequence[str]) -> Corrections:
     """Parses some values of ``--line``. Raises TracekitError TK211 if one is not a correction."""
     lines = tuple(map(parse_line, texts))
-    columns = {}
+    columns: dict[str, str] = {}
     ignored = []
     for line in lines:
         clause = line.clauses[0]

@@ -67,7 +67,9 @@ def find_process(records: RecordTable) -> str | None:
     usual = [word for word in WORDS["columns"]["process"].split() if word != "peer"]
     usual += WORDS["columns"]["client"].split()
     ranks = {name: _rank(name, usual) for name in _list_filled(records, 0.5)}
+    clocks = set(WORDS["lists"]["logical"].split())  # Their entries are named after processes.
     named = [name for name, rank in ranks.items() if rank < UNNAMED]
+    named = [name for name in named if clocks.isdisjoint(split_words(name))]
     fitting = [name for name in named if letters_of(name) != "id" or _repeats(records, name)]
     return min(fitting, key=lambda name: (ranks[name], name), default=None)
 

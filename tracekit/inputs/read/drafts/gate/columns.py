@@ -31,9 +31,7 @@ def question_columns(log: LogColumns, parts: Sequence[Part]) -> Iterator[OpenQue
     targets = {target for part in parts for target in part.columns}
     for path in unused:
         if path in log.table.corrected:
-            question = (
-                f"The guess has no use for the corrected `{path}`. Does it mistake the subject?"
-            )
+            question = f"The guess cannot use the column that you gave as `{path}`."
             yield from (OpenQuestion(sort, "kind", question) for sort in ("unsure", "unread"))
         elif len(log.table.column(path).distinct) > 1:
             yield from _question_unused(log, path, targets)
@@ -45,11 +43,8 @@ def _question_unused(log: LogColumns, path: str, targets: set[str]) -> Iterator[
     cells = log.examples(path)
     clock = name_clock(path, cells)
     # A store's clock may be a version, which no check of clocks fits.
-    if (
-        clock
-        and clock not in targets
-        and targets.isdisjoint(("f", "replica.value", "replica.digest"))
-    ):
+    is_store = not targets.isdisjoint(("f", "replica.value", "replica.digest"))
+    if clock and clock not in targets and not is_store:
         yield OpenQuestion("unread", clock, f"`{path}` is named like a clock, but is not checked.")
 
     are_collections = all(cell.startswith(("[", "{")) for cell in cells)

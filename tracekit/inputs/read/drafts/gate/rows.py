@@ -9,11 +9,13 @@ Each event keeps the label of its row, so a violation among other rows still sta
 
 from __future__ import annotations
 
-from collections import defaultdict
+import re
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from itertools import combinations
+from itertools import combinations, product
 
 from tracekit.base.spelling import letters_of, split_words
+from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_named, meaning, name_clock
 from tracekit.inputs.read.drafts.log_columns import LogColumns, inline
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
@@ -22,11 +24,13 @@ from tracekit.inputs.read.language.mapping import Suspicion
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.trace.provenance.guesses import ANY_FIELD
 
+CLOCKS = ("lamport", "vclock")
 ROLES = {
     "raft.term": ("raft.term",),
     "raft.entry_terms": ("to", "raft.entry_term", "raft.index", "raft.log"),
     "raft.commit": ("to", "raft.commit"),
     "smr.command": ("raft.index", "raft.group"),
+    "snapshot.value": ("amount",),
     "lock.name": ("lock.mode",),
 }
 """By field, the roles of the columns that may change what it means."""
@@ -53,61 +57,55 @@ def _find_unused_roles(
 ) -> Iterator[Suspicion]:
     """Yields the labels whose rows fill an unused column that does not merely repeat a used one."""
     unused = unused_columns(log, parts)
-    used = [path for path in log.paths if path not in unused]
-    labels = log.cells(column)
-    for part in parts:
-        for field in [field for field in (*ROLES, "lamport", "vclock") if field in part.columns]:
-            has_field = part.columns[field].present[log.sample]
-            for path in (path for path in unused if _may_change(log, path, field)):
-                cells = log.cells(path)
-                rows = [k for k, cell in enumerate(cells) if cell and has_field[k]]
-                differing = (k for k in rows if not _repeats(log, k, cells[k], used))
-                for label in sorted({labels[k] or "" for k in differing}):
-                    which = f"the `{label}` rows" if label else "the rows"
-                    because = f"{which} also have `{path}`, which the guess does not use"
-                    yield Suspicion((label,) if label else (), field, because)
+    used = [log.cells(path) for path in log.paths if path not in unused]
+    for part, path, field in product(parts, unused, (*ROLES, *CLOCKS)):
+        if field not in part.columns or not _may_change(part, path, field):
+            continue
+        has_field = part.columns[field].present[log.sample]
+        rows = enumerate(zip(log.cells(path), has_field, strict=True))
+        differing = (
+            k for k, (cell, has) in rows if has and cell not in (None, *(one[k] for one in used))
+        )
+        for label in sorted({log.cells(column)[k] or "" for k in differing}):
+            which = f"the `{label}` rows" if label else "the rows"
+            because = f"{which} also have `{path}`, which the guess does not use"
+            yield Suspicion((label,) if label else (), field, because)
 
 
-def _may_change(log: LogColumns, path: str, field: str) -> bool:
+def _may_change(part: Part, path: str, field: str) -> bool:
     if has_word(path, "last prev old @carried"):
         return False
-    if field not in ROLES:
-        return name_clock(path, log.examples(path)) == field
-    is_length = (
-        field == "raft.entry_terms" and has_word(path, "log") and has_word(path, "@measures")
-    )
-    return is_length or is_named(path, *ROLES[field])
+    if field in CLOCKS:  # A lower clock is the one before the event, or that of its message.
+        is_clock = name_clock(path, part.log.examples(path)) == field
+        return is_clock and _add_up(part, [path]) > _add_up(part, part.paths(field))
+    is_length = has_word(path, "log") and has_word(path, "@measures")
+    return (is_length and field == "raft.entry_terms") or is_named(path, *ROLES[field])
 
 
-def _repeats(log: LogColumns, row: int, cell: str | None, used: Sequence[str]) -> bool:
-    return any(log.cells(path)[row] == cell for path in used)
+def _add_up(part: Part, paths: Sequence[str]) -> int:
+    cells = (cell for path in set(paths) for cell in part.log.cells(path) if cell)
+    return sum(map(int, re.findall(r"\b\d{1,18}\b", " ".join(cells))))
 
 
 def _find_shared_meanings(log: LogColumns, part: Part, column: str) -> Iterator[Suspicion]:
     """Yields the labels that share a meaning, other than that of a send or a receive."""
     by_meaning = defaultdict(list)
-    for label, _ in part.log.words(column).most_common():
+    kinds = part.columns.get("kind", Values.absent(len(log.table)))
+    labels = part.log.words(column) if part.log.label or "f" in part.columns else Counter[str]()
+    for label, _ in labels.most_common():
         meant = _find_meaning(part.log, column, label)
-        if (
-            meant
-            and not meant.startswith(("send", "receive"))
-            and (part.log.label or "f" in part.columns)
-        ):
-            rows = log.table.column(column).among([label])
-            kinds = part.columns["kind"].only(rows).labels if "kind" in part.columns else ()
-            by_meaning[meant, frozenset(kinds)].append(label)
+        if meant and not meant.startswith(("send", "receive")):
+            own_kinds = kinds.only(log.table.column(column).among([label])).labels
+            by_meaning[meant, frozenset(own_kinds)].append(label)
 
-    for labels in by_meaning.values():
-        for common, rare in combinations(labels, 2):
-            if letters_of(common) == letters_of(rare):
-                continue
-            # With other words and other cells, `gave_up` is suspect even without `released` in sight.
-            share_a_word = not set(split_words(common)).isdisjoint(split_words(rare))
-            is_alike = share_a_word or _list_filled(log, column, common) == _list_filled(
-                log, column, rare
-            )
-            because = f"`{common}` and `{rare}` were given one meaning"
-            yield Suspicion((common, rare) if is_alike else (rare,), ANY_FIELD, because)
+    for common, rare in (pair for alike in by_meaning.values() for pair in combinations(alike, 2)):
+        if letters_of(common) == letters_of(rare):
+            continue
+        # With other words and other cells, `gave_up` is suspect even without `released` in sight.
+        share_a_word = not set(split_words(common)).isdisjoint(split_words(rare))
+        fill_the_same = _list_filled(log, column, common) == _list_filled(log, column, rare)
+        suspects = (common, rare) if share_a_word or fill_the_same else (rare,)
+        yield Suspicion(suspects, ANY_FIELD, f"`{common}` and `{rare}` were given one meaning")
 
 
 def _find_meaning(log: LogColumns, column: str, label: str) -> str | None:

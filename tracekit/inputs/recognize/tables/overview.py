@@ -1,4 +1,4 @@
-"""Shows what some tables hold, and how to begin describing them. It guesses no verbs.
+"""Shows what some tables hold, by their kinds of rows.
 
 what       rows   also filled, with an example
 took_over     3   epoch=2
@@ -8,55 +8,42 @@ every row         who (5 values), at (a time)
 
 from __future__ import annotations
 
-import re
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base import shell
 from tracekit.base.words import clean, count, shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_otlp, is_wrapped
 from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
 from tracekit.inputs.parse.values import label, with_strings
-from tracekit.inputs.read.drafts.guesses import is_logical_clock, is_named, lacks_unit
-from tracekit.inputs.read.drafts.subjects.line_fields import FieldChooser
-from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns, spell_setting
+from tracekit.inputs.read.language.corrections import in_own_columns
 from tracekit.inputs.read.language.mapping import MappingFile, braces
 from tracekit.inputs.read.language.message_templates import MEANING
-from tracekit.inputs.read.mappings.events.column_reader import TIME_TARGETS
-from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.inputs.read.records.finding import TableFile, open_table
 from tracekit.inputs.read.records.roles import (
-    count_values,
-    find_id,
     find_kind,
     find_process,
     list_times,
     names_kind,
 )
 from tracekit.inputs.read.tables.records import RecordTable, as_ids
-from tracekit.inputs.read.tables.selectors import Selector, parse_selector, spell_condition
+from tracekit.inputs.read.tables.selectors import spell_condition
 
 Rows = list[dict[str, object]]
 NOT_UNDERSTOOD = "tracekit could not tell what they mean"
 MAX_BYTES = 32 << 20
 MAX_FILES = 64
 MAX_LINES = 20
-MAX_OPTIONS = 40
-MAX_VARIANTS = 4
-MAX_PROCESSES = 50
 WIDTH = 90
 MAX_KIND = 32
 MAX_EXAMPLE = 24
 SHARED = "every row"
-VARIANT_ROLES = ("label", "f", "raft.role", "commit.vote", "outcome")
-"""The roles of the columns that tell apart the rows of one kind, such as markers from transfers."""
 
 
 class Overview:
@@ -66,6 +53,8 @@ class Overview:
     ----------
     process, kind: the columns that seem to say who wrote a row, and what happened.
     counts: the number of rows of each kind.
+    examples: some rows of each kind.
+    largest, times: the largest table, and its columns of times.
     draft: what was guessed for the tables, if anything.
     """
 
@@ -75,15 +64,12 @@ class Overview:
         self.draft = draft
         self.tables = [file.records for file in files]
         self.is_whole = is_whole and all(file.is_whole for file in files)
-        self._largest = max(self.tables, key=len)
-        self._times = list_times(self._largest)
-        named = find_process(self._largest)
-        self.process = self._find_guessed("process") or (
-            None if named and is_logical_clock(named) else named
-        )
-        self.kind = self._find_guessed("kind") or find_kind(self._largest, [self.process])
+        self.largest = max(self.tables, key=len)
+        self.times = list_times(self.largest)
+        self.process = self._find_guessed("process") or find_process(self.largest)
+        self.kind = self._find_guessed("kind") or find_kind(self.largest, [self.process])
         self.counts: Counter[str] = Counter()
-        self._examples: dict[str, Rows] = {}
+        self.examples: dict[str, Rows] = {}
         for records in self.tables:
             self._add(records)
 
@@ -94,7 +80,7 @@ class Overview:
         if self.draft and target == "kind" and len(columns - {MEANING}) != 1:
             columns = {self.draft.label}
         columns.discard(MEANING)
-        rows = self._largest.sampled
+        rows = self.largest.sampled
         parts = {part for name in columns for part in braces(name)[1::2] or [name]}
         fills_all = len(columns) == 1 and all(parts <= row.keys() for row in rows)
         return columns.pop() if fills_all else None
@@ -106,12 +92,12 @@ class Overview:
             rows = np.flatnonzero((kinds.codes == code) & records.is_record)
             if len(rows):
                 self.counts[kind] += len(rows)
-                self._examples.setdefault(kind, []).extend(records.sample(rows))
+                self.examples.setdefault(kind, []).extend(records.sample(rows))
 
     @property
     def has_sentences(self) -> bool:
         """Whether the values are in the text of messages, so that only templates can mark them."""
-        messages = [cell for key in MESSAGE_KEYS for cell in self._largest.examples.get(key, ())]
+        messages = [cell for key in MESSAGE_KEYS for cell in self.largest.examples.get(key, ())]
         are_sentences = 2 * sum(" " in label(cell) for cell in messages) > len(messages)
         return are_sentences and not names_kind(self.kind or "")
 
@@ -123,11 +109,11 @@ class Overview:
         return f"{size}; {NOT_UNDERSTOOD}"
 
     def __str__(self) -> str:
-        return "\n".join(map(clean, [*self._lay_out(), "", *self._advise()]))
+        return "\n".join(map(clean, self._lay_out()))
 
     def _lay_out(self) -> list[str]:
         """Returns the table. If it is too long, the most common kinds share a line."""
-        kinds = self._list_kinds()
+        kinds = self.list_kinds()
         left = max(len(shorten(name, MAX_KIND)) for name in (SHARED, self.kind or "", *kinds))
         digits = max(len(f"{self.counts.total():,}"), len("rows"))
         room = WIDTH - left - digits - 6
@@ -135,7 +121,7 @@ class Overview:
         def as_line(name: str, rows: str, text: str) -> str:
             return f"{shorten(name, MAX_KIND):<{left}}   {rows:>{digits}}   {text}".rstrip()
 
-        shared = self._list_shared()
+        shared = self.list_shared()
         first, *more = _wrap(map(self._describe_column, shared), ", ", room, 4)
         footer = [as_line(SHARED, "", first), *(as_line("", "", text) for text in more)]
         footer = footer if shared else []
@@ -154,27 +140,27 @@ class Overview:
             lines.append(as_line(f"{len(rest):,} more", f"{rows:,}", *_wrap(rest, ", ", room, 1)))
         return lines + footer
 
-    def _list_kinds(self) -> list[str]:
+    def list_kinds(self) -> list[str]:
         """Returns the kinds, rarest first. What matters is often rare, as an election is."""
         return sorted(self.counts, key=lambda kind: (self.counts[kind], kind))
 
-    def _list_shared(self) -> list[str]:
+    def list_shared(self) -> list[str]:
         """Returns the columns that every row of every kind fills, the outer ones first."""
-        rows = [row for kind, own in self._examples.items() for row in own if kind]
-        names = [name for name in self._largest.examples if rows and name != self.kind]
+        rows = [row for kind, own in self.examples.items() for row in own if kind]
+        names = [name for name in self.largest.examples if rows and name != self.kind]
         shared = [name for name in names if all(name in row for row in rows)]
         return sorted(shared, key=lambda name: (name != self.process, name.count(".")))
 
     def _list_examples(self, kind: str, shared: Sequence[str]) -> Iterator[str]:
-        cells = {name: cell for row in self._examples[kind][::-1] for name, cell in row.items()}
+        cells = {name: cell for row in self.examples[kind][::-1] for name, cell in row.items()}
         for name in sorted(cells, key=lambda name: name.count(".")):
             if name != self.kind and name not in shared:
                 yield _as_example(name, cells[name])
 
     def _describe_column(self, name: str) -> str:
-        if name in self._times:
+        if name in self.times:
             return f"{name} (a time)"
-        example = self._largest.examples[name][-1]
+        example = self.largest.examples[name][-1]
         if isinstance(example, list):
             return f"{name} (a list)"
         distinct = [records.cells(name).distinct for records in self.tables]
@@ -185,106 +171,6 @@ class Overview:
             first, second = (shorten(value, MAX_EXAMPLE) for value in sorted(values.to_pylist()))
             return f"{name} ({first} or {second})"
         return f"{name} ({count(len(values), 'value')})"
-
-    def _advise(self) -> Iterator[str]:
-        process = self.process or self._find_unnamed_process()
-        is_anonymous = self.draft and any(one.columns == (FILE,) for one in self.draft.sources)
-        if is_anonymous and process and len(self.tables) == 1:
-            yield "The guess found no process. If this column names it, add:"
-            yield _as_option(f"* => {spell_setting('process', process)}")
-        elif unitless := self._list_unitless():
-            yield "The guess lacks a unit. Add this, with ns, us, ms or s for UNIT:"
-            yield _as_option(f"* => {' '.join(unitless)}")
-        else:
-            yield from self._describe(process)
-
-    def _find_unnamed_process(self) -> str | None:
-        """Returns a column that every row fills with one of a few names, unless each file is one."""
-        for name in self._list_shared() if len(self.tables) == 1 else ():
-            has_role = is_logical_clock(name) or is_named(
-                name, "level", "outcome", "key", "raft.term", *VARIANT_ROLES
-            )
-            most = min(MAX_PROCESSES, len(self._largest) // 2)
-            if not has_role and 1 < count_values(self._largest, name) <= most:
-                return name
-        return None
-
-    def _list_unitless(self) -> list[str]:
-        """Returns a setting for each time without a unit, if the draft doubts nothing else."""
-        if not self.draft or not set() < self.draft.doubted <= set(TIME_TARGETS):
-            return []
-        times = [one for one in in_own_columns(self.draft) if one.target in TIME_TARGETS]
-        fields = {name: FIELD_OF.get(one.target) for one in times for name in one.columns}
-        return [
-            f"{fields[name]}_UNIT={{{name}}}"
-            for name, cells in self._largest.examples.items()
-            if fields.get(name) and lacks_unit(name, map(label, cells))
-        ]
-
-    def _describe(self, process: str | None) -> Iterator[str]:
-        """Yields a description that lacks only its verbs. What all rows agree on goes under `*`."""
-        chooser = FieldChooser(self._largest.examples, list(self.counts), self.draft)
-        variants = dict(self._list_variants(chooser))
-        fields = {
-            one: chooser.choose(rows, (process, *one.names)) for one, rows in variants.items()
-        }
-
-        def is_shared(field: str, name: str) -> bool:
-            """Whether each kind of row either has this setting, or has no use for the field."""
-            unfilled = {
-                one for one, rows in variants.items() if all(name not in row for row in rows)
-            }
-            return all(
-                own.get(field, name if one in unfilled else "") == name
-                for one, own in fields.items()
-            )
-
-        settings = (setting for own in fields.values() for setting in own.items())
-        shared = {field: name for field, name in settings if is_shared(field, name)}
-        if process or len(self.tables) == 1:  # Otherwise each file is a process.
-            shared = {"process": process or "COLUMN", **shared}
-
-        options = [f"* => {_as_settings(shared)}"] if shared else []
-        for selector, own in list(fields.items())[:MAX_OPTIONS]:
-            rest = {field: name for field, name in own.items() if field not in shared}
-            options.append(f"{selector} => VERB {_as_settings(rest)}".rstrip())
-        yield f"To check it, give each kind of row a verb ({shell.command('explain', 'tables')}):"
-        yield from map(_as_option, options if fields else [*options, "COLUMN=VALUE => VERB"])
-        if self.draft:
-            yield "Verbs replace the guess and drop its doubts, so cover the rows that are in doubt above."
-            yield "If the guess only lacks a column, keep it and add --line '* => FIELD={COLUMN}'."
-        if per := find_id(self._largest, [self.process, self.kind]):
-            yield f"To follow each id instead: {shell.quoted('--per', per.replace(' ', '_'))}"
-
-    def _list_variants(self, chooser: FieldChooser) -> Iterator[tuple[Selector, Rows]]:
-        """Yields a selector and some rows for each kind, or for each sort of row within it."""
-        for kind in filter(None, self._list_kinds()):
-            rows = self._examples[kind]
-            taken = [self.kind, *chooser.choose(rows, [self.kind]).values()]
-            column = next(
-                (name for name in rows[0] if name not in taken and self._divides(name, rows)), None
-            )
-            variants = defaultdict(list)
-            for row in rows:
-                condition = [(column, label(row.get(column, "")))] if column else []
-                variants[Selector(((self.kind or "", kind), *condition))].append(row)
-            yield from (one for one in variants.items() if parse_selector(str(one[0])))
-
-    def _divides(self, name: str, rows: Rows) -> bool:
-        """Whether a column has a few words that say more about what some rows are."""
-        is_state = is_named(name, "raft.role") and name in self._list_shared()
-        if is_state or not is_named(name, *VARIANT_ROLES):
-            return False
-        words = {label(row.get(name, "")) for row in rows}
-        return 1 < len(words) <= MAX_VARIANTS and not re.search(r"\d", "".join(words))
-
-
-def _as_option(line: str) -> str:
-    return f"  {shell.quoted('--line', line)}"
-
-
-def _as_settings(columns: Mapping[str, str]) -> str:
-    return " ".join(spell_setting(field, name) for field, name in columns.items())
 
 
 def open_tables(paths: Sequence[Path], max_bytes: int = MAX_BYTES) -> list[TableFile]:
