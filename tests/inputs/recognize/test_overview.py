@@ -8,6 +8,7 @@ import pytest
 import tracekit
 from tests.inputs.read.descriptions.support import command
 from tests.laws.containers import FILES, as_csv, as_frame, as_json_lines, as_parquet
+from tracekit.inputs.recognize.tables.advice import advise
 from tracekit.inputs.recognize.tables.overview import survey_tables
 
 pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
@@ -18,6 +19,12 @@ ROWS = [
 ]
 
 
+def options_in(text):
+    return [
+        word for line in text.splitlines() if line.startswith("  --") for word in shlex.split(line)
+    ]
+
+
 @pytest.mark.parametrize("container", FILES)
 def test_the_options_that_it_shows_lead_to_a_verdict(container):
     file = container(ROWS, "run")
@@ -26,8 +33,9 @@ def test_the_options_that_it_shows_lead_to_a_verdict(container):
     assert 'was crowned 2 shelved 12 bay=7 cargo="x=1"' in output.replace("7.0", "7")
     assert "every row who (5 values), at (a time), era=2" in output
 
-    advice = str(survey_tables([Path(file)])).partition("tables):")[2]
-    options = shlex.split(advice.replace("VERB", "leader term={era}"))[:4]
+    options = options_in(advise(survey_tables([Path(file)])).replace("VERB", "leader term={era}"))[
+        :4
+    ]
     assert command("analyze", file, *options)[0] == 1
 
 
@@ -70,6 +78,6 @@ def test_a_draft_with_an_open_question_shows_the_table():
 
 def test_cells_stay_text():
     rows = [{"what": "it's $(x)", "note": "\x1b[2J\n::error::"}, {"what": "idle"}] * 3
-    text = str(survey_tables([Path(as_parquet(rows, "run"))]))
+    text = advise(survey_tables([Path(as_parquet(rows, "run"))]))
     assert "\x1b" not in text and "\n::" not in text
-    assert shlex.split(text.splitlines()[-1])[1] == 'what="it\'s $(x)" => VERB'
+    assert options_in(text)[-1] == 'what="it\'s $(x)" => VERB'

@@ -407,7 +407,10 @@ def _event(trace: Trace, row: int) -> str | None:
 
 
 def _choose_layout(
-    files: Sequence[Path], logs: Sequence[bytes], about: Collection[str], corrections: Sequence[str]
+    files: Sequence[Path],
+    logs: Sequence[bytes],
+    about: Collection[str],
+    corrections: Sequence[str] = (),
 ) -> Writer:
     """Returns the writer for the first layout that a check can use, or else for the first."""
     beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
+from functools import partial
 
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, name_clock, rank
 from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion
@@ -60,22 +62,29 @@ def _question_roles(part: Part) -> Iterator[OpenQuestion]:
         if source.target not in OWN_ROLES or source.when or source.unless:
             continue
         for path in source.columns:
-            own = _rank_best(path, OWN_ROLES[source.target])
-            other = min(OTHER_ROLES, key=lambda role: _rank_best(path, [role]))
-            if _rank_best(path, [other]) < own and not _is_only_vague(path, source.target):
-                reading = {
-                    "if": f"it is not the {source.target}",
-                    "because": f"`{path}` is named like {OTHER_ROLES[other]}",
-                }
+            other = min(OTHER_ROLES, key=partial(_rank, path))
+            fits_other = _rank(path, other) < min(
+                _rank(path, one) for one in OWN_ROLES[source.target]
+            )
+            if fits_other and not (source.target == "process" and _may_be_process(part, path)):
+                because = f"`{path}` is named like {OTHER_ROLES[other]}"
+                reading = {"if": "it is one", "because": because}
                 yield OpenQuestion("unsure", source.target, [reading])
 
 
-def _rank_best(path: str, roles: Sequence[str]) -> float:
-    ranks = (rank(path, role) for role in roles)
-    return min((one for one in ranks if one is not None), default=float("inf"))
+def _rank(path: str, role: str) -> float:
+    place = rank(path, role)
+    return math.inf if place is None else place
 
 
-def _is_only_vague(path: str, target: str) -> bool:
-    """Any name that ends in `id` may be a message's, and yet `zone_id` may be a process."""
-    is_process = target == "process" and not is_named(path, "peer", "to", "raft.term")
-    return is_process and not has_word(path, "msg message request req rpc")
+def _may_be_process(part: Part, path: str) -> bool:
+    """Whether a name only seems to be for another role, as `zone_id` does, or a lone `peer`."""
+    if not is_named(path, "peer", "to", "raft.term"):
+        return not has_word(path, "msg message request req rpc")
+    log = part.log
+    has_messages = (
+        part.columns.get("kind") and part.columns["kind"].among(("send", "receive")).any()
+    )
+    names = set(log.words(path))
+    has_rival = any(not names.isdisjoint(log.words(one)) for one in log.paths if one != path)
+    return not has_messages and not has_rival

@@ -15,7 +15,6 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations, product
 
 from tracekit.base.spelling import letters_of, split_words
-from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_named, meaning, name_clock
 from tracekit.inputs.read.drafts.log_columns import LogColumns, inline
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
@@ -31,7 +30,6 @@ ROLES = {
     "raft.commit": ("to", "raft.commit"),
     "smr.command": ("raft.index", "raft.group"),
     "snapshot.value": ("amount",),
-    "lock.name": ("lock.mode",),
 }
 """By field, the roles of the columns that may change what it means."""
 
@@ -90,13 +88,14 @@ def _add_up(part: Part, paths: Sequence[str]) -> int:
 def _find_shared_meanings(log: LogColumns, part: Part, column: str) -> Iterator[Suspicion]:
     """Yields the labels that share a meaning, other than that of a send or a receive."""
     by_meaning = defaultdict(list)
-    kinds = part.columns.get("kind", Values.absent(len(log.table)))
+    mapped = [part.columns[target] for target in ("kind", "f") if target in part.columns]
     labels = part.log.words(column) if part.log.label or "f" in part.columns else Counter[str]()
     for label, _ in labels.most_common():
         meant = _find_meaning(part.log, column, label)
         if meant and not meant.startswith(("send", "receive")):
-            own_kinds = kinds.only(log.table.column(column).among([label])).labels
-            by_meaning[meant, frozenset(own_kinds)].append(label)
+            rows = log.table.column(column).among([label])
+            words = frozenset(word for values in mapped for word in values.only(rows).labels)
+            by_meaning[meant, words].append(label)
 
     for common, rare in (pair for alike in by_meaning.values() for pair in combinations(alike, 2)):
         if letters_of(common) == letters_of(rare):
@@ -104,7 +103,10 @@ def _find_shared_meanings(log: LogColumns, part: Part, column: str) -> Iterator[
         # With other words and other cells, `gave_up` is suspect even without `released` in sight.
         share_a_word = not set(split_words(common)).isdisjoint(split_words(rare))
         fill_the_same = _list_filled(log, column, common) == _list_filled(log, column, rare)
-        suspects = (common, rare) if share_a_word or fill_the_same else (rare,)
+        is_alike = (
+            share_a_word or fill_the_same or "f" in part.columns
+        )  # A call may return nothing.
+        suspects = (common, rare) if is_alike else (rare,)
         yield Suspicion(suspects, ANY_FIELD, f"`{common}` and `{rare}` were given one meaning")
 
 
