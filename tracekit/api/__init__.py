@@ -125,7 +125,7 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
         detected.
     lines: what the lines of a log mean, like ``--line``:
         ``"{process} leads term {term} => leader"``, a list of such strings, or a dictionary from
-        templates to meanings.
+        templates to meanings. Without a verb, they correct the guess for a table.
     causality: what orders operations for the causal checks: ``"sessions"`` (default),
         ``"messages"`` or ``"both"``.
     skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. Default: 0.

@@ -21,6 +21,7 @@ line_option = click.option(
     help=(
         "Say what a line of your log means. Copy the line, mark its values and add a verb, "
         "as in '{process} leads term {term} => leader'. Repeat the option for each kind of line. "
+        "Without a verb, it corrects the guess for a table, as in '* => process={agent}'. "
         "See `tracekit explain lines`."
     ),
 )

@@ -1,0 +1,128 @@
+"""A wrong guess gives UNKNOWN, and the gate that sees to it spares the verdicts that are plain."""
+
+from pathlib import Path
+
+import pytest
+
+import tracekit
+from tests.inputs.read.descriptions.support import command
+from tests.laws.containers import CONTAINERS, as_csv, as_json_lines
+
+pytestmark = pytest.mark.usefixtures("in_own_folder")
+
+
+def leaders(*terms):
+    return [
+        {"node": f"n{k}", "event": "become_leader", "term": term} for k, term in enumerate(terms)
+    ]
+
+
+def locks(*steps):
+    rows = [dict(zip(("worker", "event"), step.split(), strict=True)) for step in steps]
+    return [row | {"lock": "a", "time_ms": 10 * k} for k, row in enumerate(rows)]
+
+
+TURNS = [f"w{k % 2} lock_{did}" for k in range(4) for did in ("acquired", "released")]
+
+
+@pytest.mark.sweep(quick=1, slow=8)
+@pytest.mark.parametrize("container", CONTAINERS)
+@pytest.mark.parametrize(
+    ("column", "cells"),
+    [
+        ("lamport", ["one", "two"]),
+        ("vector_clock", ["1 and 0", "2 and 1"]),
+        ("channel_state", [[1, 2], [3, 4]]),
+        ("replica_state", [["a"], ["a", "b"]]),
+    ],
+)
+def test_no_pass_while_a_clock_or_a_state_is_unread(container, column, cells):
+    rows = leaders(1, 2)
+    assert tracekit.analyze(container(rows, "plain")).exit_code == 0
+    file = container([row | {column: cell} for row, cell in zip(rows, cells, strict=True)], "run")
+    result = tracekit.analyze(file)
+    assert result.exit_code == 3 and f"`{column}`" in str(result)
+    assert tracekit.analyze(file, check="raft.election-safety").exit_code == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("read", "code"), [(None, 3), (1, 0)])
+def test_no_pass_for_a_store_unless_a_read_returns_what_was_written(read, code):
+    rows = [
+        {"client": "c1", "op": "put", "key": "x", "value": 1, "start_ms": 0, "end_ms": 9},
+        {"client": "c2", "op": "get", "key": "x", "value": read, "start_ms": 1, "end_ms": 5},
+    ]
+    assert tracekit.analyze(as_json_lines(rows, "run")).exit_code == code
+
+
+@pytest.mark.slow
+def test_no_accusation_through_a_column_that_is_named_for_another_role():
+    rows = [
+        {"peer": "n1", "event": "send", "lamport": 5},
+        {"peer": "n2", "event": "recv", "lamport": 6},
+        {"peer": "n1", "event": "recv", "lamport": 2},
+    ]
+    file = as_csv(rows, "run")
+    code, output = command("analyze", file)
+    assert code == 3 and "`peer` is named like the other process" in output
+    assert tracekit.analyze(file, lines="* => process={peer}").exit_code == 1
+
+
+@pytest.mark.sweep(quick=1, slow=6)
+@pytest.mark.parametrize("container", CONTAINERS)
+@pytest.mark.parametrize(("won", "code"), [(4, 3), (3, 1)])
+def test_no_accusation_while_the_witness_has_another_column_for_its_role(container, won, code):
+    rows = [row | {"new_term": term} for row, term in zip(leaders(3, 3), (3, won), strict=True)]
+    assert tracekit.analyze(container(rows, "run")).exit_code == code
+
+
+@pytest.mark.slow
+def test_an_unused_column_of_other_rows_withholds_nothing():
+    rows = [{"node": "n2", "event": "become_follower", "term": 2, "new_term": 3}, *leaders(3, 3)]
+    assert tracekit.analyze(as_json_lines(rows, "run")).exit_code == 1
+
+
+@pytest.mark.slow
+def test_a_clock_from_before_the_event_withholds_nothing():
+    steps = [("n1", "send", 4, 5), ("n2", "recv", 0, 1)]
+    names = ("node", "event", "lamport_before", "lamport")
+    rows = [dict(zip(names, step, strict=True)) | {"msg_id": "m1"} for step in steps]
+    assert tracekit.analyze(as_csv(rows, "run")).exit_code == 1
+
+
+@pytest.mark.slow
+def test_no_accusation_through_a_second_label_with_the_same_meaning():
+    rows = locks(*TURNS, "w0 lock_acquired", "w1 gave_up", "w0 lock_released")
+    rows[-2]["waited_ms"] = 600
+    file = as_csv(rows, "run")
+    result = tracekit.analyze(file)
+    assert result.exit_code == 3 and "were given one meaning" in str(result)
+
+    # A converted file does not forget that.
+    assert command("convert", file, "-o", "saved.parquet")[0] == 0
+    assert command("analyze", "saved.parquet")[0] == 3
+    assert tracekit.analyze(tracekit.read_trace(file)).exit_code == 3
+    assert tracekit.analyze(file, lines="event=gave_up => ignore").exit_code == 0
+
+
+@pytest.mark.slow
+def test_a_violation_among_other_labels_stands():
+    rows = locks("w1 gave_up", *TURNS, *TURNS[::2][:2], *TURNS[1::2][:2])
+    rows[0]["waited_ms"] = 600
+    assert tracekit.analyze(as_csv(rows, "run")).exit_code == 1
+
+
+def test_a_violation_says_which_columns_and_labels_it_rests_on():
+    file = as_csv(leaders(3, 3), "run")
+    (violation,) = tracekit.analyze(file).violations
+    assert "process={node} term={term}; `become_leader` means leader" in violation.guess
+    assert "--line '* => FIELD={COLUMN}'" in violation.guess
+    (stated,) = tracekit.analyze(file, lines="* => leader process={node} term={term}").violations
+    assert not stated.guess
+
+
+@pytest.mark.slow
+def test_guessed_templates_name_the_doubts_that_they_would_drop():
+    Path("run.log").write_text("c1 writes 1 to x\nc1 writes 2 to x\nc1 reads 1 from x\n")
+    _, output = command("analyze", "run.log", "-v")
+    assert "still in doubt with these templates: no read returns a value" in output
