@@ -224,15 +224,19 @@ def rank(path: str, role: str) -> int | None:
             return None  # excludes thread_name and lock_wait
     if role == "key" and is_compound and parts[-1] in listed("@property"):
         return None  # item_version is not an item
+    depth_penalty = path.count(".") * 3
+    stem = "".join(parts[:-1])
+    names_a_process = stem in listed("@process") and stem != "peer" and parts[-1] in ("id", "name")
+    if role == "process" and names_a_process and "".join(parts) not in names:
+        return names.index(stem) + depth_penalty  # process_id says as much as process
     if role == "message" and is_compound and parts[-1] in ("id", "uuid"):
-        return len(names)  # the id of whatever is sent, such as job_id
+        return None if names_a_process else len(names)  # the id of what is sent, such as job_id
 
     # A unit after the name, as in took_ms, says nothing about the role.
     has_unit = is_compound and parts[-1] in UNIT_WORDS
     if has_unit and role in ("raft.term", "lamport", "vclock"):
         return None  # epoch_ms and clock_ms are times
-    whole = "".join(parts[:-1] if has_unit else parts)
-    depth_penalty = path.count(".") * 3
+    whole = stem if has_unit else "".join(parts)
     if whole in names:
         # in output.value, "output" is more informative
         parent_words = words(path.rpartition(".")[0])

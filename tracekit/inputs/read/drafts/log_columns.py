@@ -388,7 +388,9 @@ class LogColumns:
                     candidates.append(path)
 
         others = [path for path in candidates if not self._numbers_rows(path)]
-        if others or self.log.any():
+        some_vary = any(len(self.labels(path, rows)) > 1 for path in others)
+        has_names = not set(like_processes) <= set(others)  # n1 and n2, unlike 1 and 2
+        if self.log.any() or some_vary or (others and not has_names):
             candidates = others
 
         # Columns that never change come last.
