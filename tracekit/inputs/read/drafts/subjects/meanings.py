@@ -47,7 +47,7 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.run import DEFAULTS
 
-LIST = r"""(?s)\[\]|\[[\s\d\[({'"].*\]"""
+LIST = r"""(?s)\[\]|\[[-\s\d\[({'"].*\]"""
 """Matches a list in a cell, such as a Raft log, and not a label such as ``[INFO]``."""
 UNREAD = 8
 """A draft shows up to this many messages that have no meaning."""

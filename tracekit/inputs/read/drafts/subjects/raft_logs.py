@@ -12,6 +12,7 @@ What does not fit these forms is left out, and `omissions.evidence` then keeps t
 from __future__ import annotations
 
 from collections import defaultdict
+from itertools import chain
 from typing import NamedTuple
 
 import numpy as np
@@ -55,16 +56,25 @@ class RaftLogs:
         who = log.actor(~log.present(None), "process")[0]
         owners = (log.table.column(path or "").codes + 1 for path in (who, group))
         self.process = factorize(combine_codes(*owners))[1]
+        self._ends = np.full(len(log.table), NO_NUMBER)  # by row, the last index that it stores
         has_log = log.present(self._read_whole_logs())
+        recipient = self._find_recipient(set(log.table.column(who).labels))
         for step in WRITES:
             if not has_log[log.meant(step)].any():
-                self._read_entries(step)
+                self._read_entries(step, log.meant(step) & ~log.present(recipient))
+        for source in chain(*self.sources.values()) if recipient else ():
+            source["unless"] = {recipient: ["*"]}
         if not has_log[log.meant("truncate")].any():
             self._read_truncations()
         self._read_commits()
         self._read_granted_votes()
         self.is_printed = bool(self.sources) or self._may_hide_restarts()
         self._has_contradiction = self._commits_contradict()
+        self._misfit = self._find_misfit(has_log)
+        if self._misfit:
+            self.steps = [step for step in self.steps if step == "commit"]
+            for target in self.sources.keys() - {"raft.commit", "raft.vote"}:
+                del self.sources[target]
 
     def _add(self, target: str, path: str, *steps: str) -> None:
         when = {MEANING: list(steps)} if steps else None
@@ -72,9 +82,20 @@ class RaftLogs:
 
     # A row for each step
 
-    def _read_entries(self, step: str) -> None:
+    def _find_recipient(self, servers: set[str]) -> str | None:
+        """Returns the column in which some entries name the server that they are sent to."""
         log = self.log
-        rows = log.meant(step)
+        for path in log.ranked("to"):
+            rows = log.meant(*WRITES) & log.present(path)
+            terms = combine_codes(self.process, log.table.column(self.term).codes + 1)[rows]
+            # A peer may be the sender instead, but a follower has only one leader in a term.
+            pairs = combine_codes(terms, log.table.column(path).codes[rows])
+            if len(unique(pairs)) > len(unique(terms)) and log.labels(path, rows) <= servers:
+                return path
+        return None
+
+    def _read_entries(self, step: str, rows: Bool) -> None:
+        log = self.log
         # A server that is not the leader gives a proposal no index.
         index = log.covering(rows, "raft.index", share=1 if step == "entry" else SOME)
         if index:
@@ -85,6 +106,7 @@ class RaftLogs:
             return
         self.steps.append(step)
         self._add("raft.log_from", index, step)
+        self._ends[rows] = self._numbers(index)[rows]
 
         term = self._entry_term(step, rows)
         is_real = self._numbers(term or self.term) != 0
@@ -111,6 +133,7 @@ class RaftLogs:
             self._add("raft.log_from", first, step)
         indexes = self._numbers(self.sources["raft.log_from"][-1]["column"])
         self.counts_from_zero |= bool((indexes[rows] == 0).any())
+        self._ends[rows] = (indexes + self._numbers(f"{path}[#]") - 1)[rows]
         return True
 
     def _may_have_failed(self, rows: Bool) -> bool:
@@ -146,12 +169,35 @@ class RaftLogs:
         if not rows.any():
             return False
         terms = self._numbers(self.term)
+        return bool((rows & (terms >= 0) & (terms < self._highest_so_far(terms))).any())
+
+    def _highest_so_far(self, numbers: Int64) -> Int64:
+        """Returns for each row the maximum of its server's numbers up to there."""
         order = order_by(self.process)
+        distinct, ranks = np.unique(numbers, return_inverse=True)
         # The offset keeps one server's maximum from reaching the next server.
-        ranked = np.unique(terms, return_inverse=True)[1][order]
-        ranked = ranked + self.process[order].astype(np.int64) * len(terms)
-        is_lower = np.maximum.accumulate(ranked) > ranked
-        return bool((is_lower & (rows & (terms >= 0))[order]).any())
+        offsets = self.process[order].astype(np.int64) * len(numbers)
+        highest = np.empty_like(numbers)
+        highest[order] = distinct[np.maximum.accumulate(ranks[order] + offsets) - offsets]
+        return highest
+
+    def _find_misfit(self, has_log: Bool) -> str | None:
+        """Returns a column of lengths or commits that contradicts the logs as they were read."""
+        log = self.log
+        rows = has_log & (self._ends != NO_NUMBER) & ~log.meant("send", "receive", DROP)
+        lengths = [p for p in log.free() if has_word(p, "log") and has_word(p, "len length size")]
+        for path in (*lengths, *log.ranked("raft.last_index")):
+            if len(unique((self._numbers(path) - self._ends)[rows & log.present(path)])) > 1:
+                return path
+
+        commit = log.named("raft.commit") or log.covering(log.meant("commit"), "raft.index")
+        ends = self._highest_so_far(self._ends)  # A log that has lost committed entries is a bug.
+        if has_log.any():
+            return commit if (self._numbers(commit or "") > ends)[rows].any() else None
+        # Not every step need be logged, so only commits that count the entries show a misfit.
+        are_counts = (self._numbers(commit or "") == ends + 1)[log.meant("commit") & (ends >= 0)]
+        tolerated = 0 if self.counts_from_zero else len(are_counts) / 2
+        return commit if are_counts.sum() > tolerated else None
 
     def _may_hide_restarts(self) -> bool:
         """Whether an index jumps across a row without a meaning, which may be a restart."""
@@ -234,6 +280,8 @@ class RaftLogs:
             questions["smr.command"] = (
                 "The commits name several entries for one index, but these are not compared."
             )
+        if self._misfit:
+            questions["raft.entry_terms"] = f"The logs are not read: `{self._misfit}` does not fit."
         if "entry" in self.steps and not is_compared:
             questions["raft.entry_terms"] = (
                 "No row says which server leads, so the stored entries are not compared."
@@ -276,7 +324,7 @@ class RaftLogs:
             entries = _Entries.find(log, path, log.present(path))
             if is_own and entries and self._are_terms(entries) and not self._may_be_compacted():
                 self._add_lists(entries)
-                self._start_logs(path, entries.terms, entries.indexes)
+                self._start_logs(path, entries)
                 return path
         return None
 
@@ -293,14 +341,17 @@ class RaftLogs:
             self._add(target, path, *steps)
             self.sources[target][-1]["optional"] = True  # Every list may be empty.
 
-    def _start_logs(self, path: str, terms: list[int], indexes: list[int]) -> None:
-        """Logs start at 0 if they have a placeholder of term 0, or if a commit index is -1."""
+    def _start_logs(self, path: str, entries: _Entries) -> None:
+        """Logs start at 0 if they have a placeholder of term 0 or -1, or a commit index of -1."""
         commit = self.log.named("raft.commit")
-        has_placeholder = terms[0] == 0
+        has_placeholder = entries.terms[0] <= 0
         is_below_zero = commit is not None and bool((self._numbers(commit) == -1).any())
-        first = min(indexes, default=0 if has_placeholder or is_below_zero else 1)
-        self.counts_from_zero = first == 0 and not has_placeholder
+        first = min(entries.indexes, default=0 if has_placeholder or is_below_zero else 1)
+        self.counts_from_zero = first == 0 and entries.terms[0] != 0
         self.sources["raft.log_from"].append({"constant": first, "when": {path: "*"}})
+        rows = self.log.present(entries.paths.get("raft.log_from", path))
+        firsts = self._numbers(entries.paths["raft.log_from"]) if entries.indexes else first
+        self._ends[rows] = (firsts + self._numbers(f"{path}[#]") - 1)[rows]
 
     def run_lines(self) -> list[str]:
         """Writes the lines of [run] with which the entries and commits are judged."""
