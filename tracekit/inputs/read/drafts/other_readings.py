@@ -43,6 +43,7 @@ def other_readings(mapping: MappingFile, log: LogColumns) -> Iterator[OpenQuesti
     readings = {"process": list(_split_processes(mapping, columns, log))}
     if "raft.term" in columns:
         readings["raft.term"] = list(_other_terms(columns, log))
+        readings["kind"] = list(_second_starts(columns, log))
     if "lock.name" in columns and columns["lock.name"].labels == ["leadership"]:
         readings["lock.name"] = list(_unseen_terms(columns, log))
     yield from (OpenQuestion("unsure", target, some) for target, some in readings.items() if some)
@@ -121,6 +122,20 @@ def _split_processes(
             reading = f"`{path}` is part of a process's name"
             evidence = f"one `{paths[0]}` has several values of `{path}`"
             yield _reading(reading, evidence, {"join": [path, paths[0]]})
+
+
+def _second_starts(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
+    """An unknown label that begins every server's log, and is rare afterwards, may be a restart."""
+    servers, firsts = np.unique(columns["process"].codes, return_index=True)
+    firsts = firsts[servers >= 0]
+    is_unknown = columns["kind"].among(["internal"]) & ~log.present(MEANING)
+    for path in log.label_columns() if len(firsts) else ():
+        label = log.table.column(path).texts()[firsts[0]].as_py() or ""
+        starts = log.table.column(path).among([label]) & is_unknown
+        again = starts.sum() - len(firsts)
+        if starts[firsts].all() and 0 < again <= (len(starts) - len(firsts)) / 5:
+            source = {"column": path, "values": {label: "restart"}, "default": "internal"}
+            yield _reading(f"`{label}` is a restart", f"`{label}` begins each server's log", source)
 
 
 def _numbers(rows: Bool, log: LogColumns) -> Iterator[tuple[str, Source, Values]]:
