@@ -74,6 +74,7 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
     counts = Counter[str]()
     label = ""
     taken = {*reading.slots.values(), s.subject(reading)}
+    entries = [k for k in range(len(s.tokens)) if _is_entry(s, k)]
     for k, token in enumerate(s.tokens):
         if not token.variable:
             is_abbreviation = len(token.text) < SPELLED_OUT and token.says("@lamport @vclock")
@@ -89,11 +90,20 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
             elif token.words and not token.says(r"@fillers @speaker value \w"):
                 label = ""
         elif k not in taken:
+            if label and k in entries and len(entries) > 1:
+                label = COMPONENT
             name = (label or "number") if token.text.isdecimal() else "word"
             name = "list" if re.fullmatch(CLOCK, token.text) else name
             counts[name] += 1
             slots[f"{name}{counts[name]}"] = k
     return reading.with_slots(slots)
+
+
+def _is_entry(s: Sentence, position: int) -> bool:
+    """Whether a token is one process's number, as in ``clock n1=3,n2=1``."""
+    is_joined = re.fullmatch(f"[=:,]|{ARROW}", s.at(position - 1).text)
+    is_name = s.is_process(position - 2) or re.fullmatch("[a-z]", s.at(position - 2).text)
+    return bool(s.at(position).text.isdecimal() and is_joined and is_name)
 
 
 def _ends_vector_label(s: Sentence, position: int) -> bool:
