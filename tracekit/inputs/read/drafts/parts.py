@@ -55,6 +55,7 @@ class Part:
     is_main: whether it has the whole log but for the `Surroundings` of its rows.
     is_beside: whether it is those surroundings. All their rows have a meaning, and
         they raise no question.
+    only_clocks: rows of unknown kinds, which the surroundings read as events with a clock.
     """
 
     subject: Subject
@@ -64,6 +65,7 @@ class Part:
     drafted: Bool
     is_main: bool = False
     is_beside: bool = False
+    only_clocks: Bool | np.bool_ = np.False_
 
     @cached_property
     def mapping(self) -> MappingFile | None:
@@ -93,7 +95,7 @@ class Part:
         A term or a time in a message without one is not enough.
         """
         if self.is_beside:
-            return self.drafted
+            return self.drafted & ~self.only_clocks
         if "f" in self.columns:
             has_content = self.columns["f"].present
         else:
@@ -194,12 +196,14 @@ class Parts:
         lines = _extend(main.tables.lines, around.clock_lines(), around.run_lines())
         main = replace(main, tables=replace(main.tables, lines=lines), is_main=True)
 
-        if not around.rows.any():
+        only_clocks = around.find_unknown(main.understood)
+        rows = around.rows | only_clocks
+        if not rows.any():
             self.main = main
             return
-        tables = around.tables(has_intervals=has_intervals)
-        log = around.log.select(around.rows)
-        beside = Part(SUBJECTS[-1], tables, self.layout, log, around.rows, is_beside=True)
+        tables = around.tables(rows, has_intervals=has_intervals)
+        beside = Part(SUBJECTS[-1], tables, self.layout, around.log.select(rows), rows)
+        beside = replace(beside, is_beside=True, only_clocks=only_clocks)
         if self.conditions([main, beside]):
             self.main = main
             self.beside = beside
@@ -341,10 +345,11 @@ def _repeats(part: Part, other: Part) -> bool:
 
 def _separating(log: LogColumns, part: Part, others: Bool) -> Iterator[Condition]:
     """Tries the columns that say what happened, and then all others."""
+    rows = part.understood | (part.only_clocks & ~others)
     for path in dict.fromkeys([MEANING, *log.label_columns(), *part.paths("f"), *log.paths]):
-        if not log.present(path)[part.understood].all():
+        if not log.present(path)[rows].all():
             continue
-        own = log.labels(path, part.understood)
+        own = log.labels(path, rows)
         if path != MEANING and not log.present(path)[others].any():
             yield {path: ["*"]}
         elif log.words(path) and own.isdisjoint(log.labels(path, others)):

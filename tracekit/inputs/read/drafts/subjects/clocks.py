@@ -33,15 +33,20 @@ from tracekit.trace.building.printed import parse_clock
 from tracekit.trace.columns import ListColumn, from_values, matching
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.expected import HYBRID
 
 Stamps = Sequence[list[int] | dict[str, int] | None]
 """By row, a vector, or a Lamport timestamp as a list of one number."""
 
+OTHER_SORTS = {
+    "vclock": {"if": "it is a version vector", "because": "it never ticks on receipt"},
+    "lamport": {"if": "it is half of a hybrid clock", "because": "it often fails to tick by 1"},
+}
 MAX_OPTIONS = 4
 MAX_SCORED = 2000
 COUNT = re.compile(r"[0-9]{1,9}(?:\.0+)?")
 _ENTRY = re.compile(r"[\w.-]+:\d+")
-_SERIES = re.compile(r"\{([a-z]+)\d+\}(?:[\s,;|]+\{\1\d+\})+")
+_SERIES = re.compile(r"\{([a-z]+)\d+\}(?:[\s,;|/]+\{\1\d+\})+")
 """Matches slots of one kind with only separators between them, as in ``{time1}, {time2}``."""
 
 
@@ -86,9 +91,13 @@ class Clocks:
                     *parts,
                     *(p for p in self.log.paths if p.rpartition(".")[0] in own.values()),
                 }
-        self.vectors = parties.by_act(
-            {act: self.stamps[path] for act, path in self.own.get("vclock", {}).items()}
-        )
+        self.vectors = self._own_stamps("vclock")
+        keys = {key for clock in self.vectors if isinstance(clock, dict) for key in clock}
+        self._keys = {name: key for key, name in parties.translation(keys).items()}
+
+    def spell(self, process: str) -> str:
+        """Returns a process's name as the vectors have it. The trace uses that."""
+        return self._keys.get(process, process)
 
     def find_carried(self) -> None:
         """Finds the clocks that receives copy from their messages, unless they serve as ids."""
@@ -115,7 +124,7 @@ class Clocks:
         return paths
 
     def _own_stamps(self, target: str) -> Stamps:
-        own = self.own[target]
+        own = self.own.get(target, {})
         return self.parties.by_act({act: self.stamps[path] for act, path in own.items()})
 
     def _highest(self, target: str) -> int:
@@ -220,7 +229,11 @@ class Clocks:
             cells = self.log.cells(path)
             texts = set(filter(None, cells))
             is_component = path in self.log.slots and path.startswith(COMPONENT)
-            if all(map(COUNT.fullmatch, texts)) and not is_component:
+            numbers = set(filter(COUNT.fullmatch, texts))
+            if is_named(path, "lamport") and len(texts - numbers) <= 1 < len(numbers):
+                # Reading reports a cell such as n/a, but it would take -1 for a time.
+                texts = {text for text in texts if re.fullmatch(r"-?\d+(?:\.0+)?", text)}
+            if texts == numbers and not is_component:
                 parsed: dict[str | None, list[int]] = {text: [int(float(text))] for text in texts}
                 counts[path] = list(map(parsed.get, cells))
         return counts
@@ -230,6 +243,8 @@ class Clocks:
 
         The less a column's name says, the more of its steps must be those of a clock.
         """
+        if target == "lamport":
+            paths = [path for path in paths if path in self.log.slots or not _has_other_role(path)]
         named = [path for path in paths if self._is_named(path, target)]
         plain = [path for path in named if not has_word(path, "@carried")]
         if self.log.is_table and any(None not in self.stamps[path] for path in plain):
@@ -245,7 +260,8 @@ class Clocks:
             ticks, steps, jumps = self._ticks(own)
             # A counter of events never jumps, and a balance only jumps.
             is_unnamed = target == "lamport" and least == MOST
-            is_other_number = is_unnamed and not (jumps and self._ever_ticks(own))
+            ever_ticks = is_unnamed and any(step.size == 1 for step in self._steps(own))
+            is_other_number = is_unnamed and not (jumps and ever_ticks)
             if (
                 own
                 and not self._lacks_messages(own)
@@ -311,9 +327,6 @@ class Clocks:
         jumps = sum(step.size > 1 and acts[step.row] == RECEIVE for step in steps)
         return jumps + sum(step.size == 1 for step in steps), len(steps), jumps
 
-    def _ever_ticks(self, own: Mapping[str, str]) -> bool:
-        return any(step.size == 1 for step in self._steps(own))
-
     def _grows(self, path: str) -> bool:
         sizes = [step.size for step in self._steps(dict.fromkeys(ACTS, path)) if step.is_later]
         increases = sum(size > 0 for size in sizes)
@@ -322,9 +335,7 @@ class Clocks:
     def _lacks_messages(self, own: Mapping[str, str]) -> bool:
         for act in (SEND, RECEIVE):
             rows = self.parties.rows[act]
-            stamped = 0
-            if act in own:
-                stamped = sum(self.stamps[own[act]][k] is not None for k in rows)
+            stamped = sum(self.stamps[own[act]][k] is not None for k in rows) if act in own else 0
             if stamped * 2 < len(rows):
                 return True
         return False
@@ -362,19 +373,20 @@ class Clocks:
             nothing is asked.
         """
         lines = []
-        meanings = self.log.cells(MEANING)
+        label = MEANING if self.log.templates else self.parties.kind
+        meanings = self.log.cells(label)
         for target, own in self.own.items():
             steps = self._steps(own)
             sources = self.parties.sources(own)
-            still = {meanings[step.row] for step in steps} - {
-                meanings[step.row] for step in steps if step.size > 0
-            }
+            ticking = {meanings[step.row] for step in steps if step.size > 0}
+            messages = self.parties.words(SEND, RECEIVE) if label != MEANING else []
+            still = {meanings[step.row] for step in steps} - {*ticking, *messages}
             printing = sorted(
                 word for word in still if word and (is_beside or {*words(word)} & {*idle})
             )
             for source in sources:
                 if printing:
-                    source.setdefault("unless", {}).setdefault(MEANING, []).extend(printing)
+                    source.setdefault("unless", {}).setdefault(label, []).extend(printing)
                 if source["column"] in self.groups:
                     source["list"] = self.groups[source.pop("column")]
             if not is_beside and (stamp := self._unread_stamp(target, matched=matched)):
@@ -382,11 +394,49 @@ class Clocks:
                 lines.append(f'unread."carried.{target}" = {inline(question)}')
             if not is_beside and (question := self._question(target, steps, matched=matched)):
                 lines.append(f"unread.{target} = {inline(question)}")
+            is_other_sort = self._may_be_versions if target == "vclock" else self._may_be_hybrid
+            if is_other_sort(steps):
+                lines.append(f"unsure.{target} = {inline(OTHER_SORTS[target])}")
             lines += self.log.lines(target, sources)
             if target in self.carried:
                 carried = self.parties.sources({RECEIVE: self.carried[target]})
                 lines += self.log.lines(f"carried.{target}", carried)
         return lines
+
+    def _may_be_versions(self, steps: Sequence[Step]) -> bool:
+        """Whether no process advances its own component when it receives or merges."""
+        names = self.order()
+        owns = Counter[str]()
+        ticks = []
+        for step in steps:
+            who = self.parties.who[step.row]
+            vector = self.vectors[step.row] or {}
+            entries = vector if isinstance(vector, dict) else dict(zip(names, vector, strict=False))
+            growth = entries.get(self.spell(who), 0) - owns[who]
+            owns[who] += growth
+            if step.is_later and (self.parties.acts[step.row] == RECEIVE or step.size > growth):
+                ticks.append(growth > 0)
+        return bool(ticks) and not any(ticks)
+
+    def _may_be_hybrid(self, steps: Sequence[Step]) -> bool:
+        """Whether a clock that is not called Lamport's behaves like a half of a hybrid clock.
+
+        The counter keeps returning to 0. The physical half leaps, or stands still beside a counter.
+        """
+        names = {*self.own["lamport"].values()} - self.log.slots
+        if "lamport" in (" ".join(names) or self.log.text).lower():
+            return False
+
+        later = [step for step in steps if step.is_later]
+        unused = (stamps for path, stamps in self.stamps.items() if path not in self.log.used)
+        is_counter, *are_counters = (
+            sum(stamps[step.row] == [0] for step in later) > 1
+            for stamps in (self._own_stamps("lamport"), *unused)
+        )
+        own = [step.size for step in later if self.parties.acts[step.row] != RECEIVE]
+        stands_still = 10 * sum(step.size == 0 for step in later) > len(later)
+        seldom_ticks = own.count(1) < len(own) // 4
+        return is_counter or seldom_ticks or (stands_still and any(are_counters))
 
     def name_lines(self) -> list[str]:
         """Writes a line that names the rows which only show the clock, such as those of a start-up.
@@ -440,13 +490,14 @@ class Clocks:
         paths = self._named_carried(target)
         return next((path for path in paths if has_word(path, "@logical") or not matched), None)
 
-    def keep_event_clocks(self, *, has_data: bool) -> None:
+    def keep_event_clocks(self, *, has_data: bool, is_store: bool) -> None:
         """Forgets the clocks that may be the versions of a store's data.
 
         A version stands still at reads, or merges when an update is applied and not when it
         arrives. The rules for the clocks of events would accuse it.
 
         has_data: whether some rows read values, whose versions may also fall.
+        is_store: whether there may be versions at all. A table of locks has none.
         """
         acts = self.parties.acts
         for target, own in list(self.own.items()):
@@ -458,7 +509,7 @@ class Clocks:
             often_falls = has_data and falls > max(1, len(internal) / 10)
             merges_late = max(internal, default=0) > 1 == max(received, default=0)
             has_name = all(is_named(path, target) for path in own.values())
-            if stands_still or often_falls or merges_late or not has_name:
+            if not has_name or (is_store and (stands_still or often_falls or merges_late)):
                 del self.own[target]
 
     def _question(self, target: str, steps: Sequence[Step], *, matched: bool) -> str:
@@ -486,6 +537,14 @@ class Clocks:
                 "Map `peer` or `message`."
             )
         return ""
+
+
+def _has_other_role(path: str) -> bool:
+    """Whether a column's name says that its numbers are no Lamport times, however they grow."""
+    if is_named(path, "lamport", "time"):
+        return path in HYBRID or has_word(path, "@unit_words")
+    roles = ("message", "process", "to", "from", "key", "raft.term", "raft.index")
+    return has_word(path, "@envelope") or is_named("".join(words(path)[-1:]), *roles)
 
 
 def _total(clock: list[int] | dict[str, int]) -> int:

@@ -39,7 +39,6 @@ class Exchange(Parties):
     Attributes
     ----------
     ids, per: by act, the column that names a message, and the scope in which that is unique.
-    renamed: the names that vectors have for the processes, if they differ. The trace uses these.
     claims: the checks of the clocks.
     """
 
@@ -48,8 +47,6 @@ class Exchange(Parties):
         self.clocks = Clocks(self)
         self.ids, self.per = self._find_ids()
         log.used.update(self.ids.values())
-        keys = {key for clock in self.clocks.vectors if isinstance(clock, dict) for key in clock}
-        self.renamed = {name: key for key, name in self.translation(keys).items()}
         self.clocks.find_carried()
         self.claims = [CHECKS[target] for target in self.clocks.own]
 
@@ -137,7 +134,7 @@ class Exchange(Parties):
         """Adds the options that spell a column's names as the trace does."""
         labels = self.log.table.column(source["column"]).labels
         known = self.translation(labels, act)
-        known = {name: self.renamed.get(meant := known.get(name, name), meant) for name in labels}
+        known = {name: self.clocks.spell(known.get(name, name)) for name in labels}
         known = {name: meant for name, meant in known.items() if name != meant}
         return source | ({"values": known, "keep": True} if known else {})
 
@@ -188,9 +185,7 @@ class Exchange(Parties):
 
         That line is written only if vectors are lists, or with `always`.
         """
-        line = (
-            f"processes = {inline([self.renamed.get(name, name) for name in self.clocks.order()])}"
-        )
+        line = f"processes = {inline([*map(self.clocks.spell, self.clocks.order())])}"
         once = (
             ["channels = { duplicates = false }    # no message arrives twice"]
             if self.claims and not self.ids

@@ -108,7 +108,9 @@ class Surroundings:
         log = replace(self.log, used={path for path in self.log.paths if is_named(path, "key")})
         exchange = Exchange(log, ~log.present(None), Kinds(self.label if acts else None, acts))
         has_data = any(is_named(path, "argument", "answer") for path in log.paths)
-        exchange.clocks.keep_event_clocks(has_data=has_data)
+        is_store = not any(has_word(name, "@lock @brief_lock") for name in log.all_labels())
+        is_store |= any(meaning(name, CALLS) == "read" for name in log.all_labels())
+        exchange.clocks.keep_event_clocks(has_data=has_data, is_store=is_store)
         return exchange
 
     def calls(self) -> LogColumns:
@@ -117,6 +119,11 @@ class Surroundings:
         clocks = {path for own in self.exchange.clocks.own.values() for path in own.values()}
         paths = [path for path in log.paths if path not in clocks and not is_logical_clock(path)]
         return replace(log, paths=paths)
+
+    def find_unknown(self, calls: Bool) -> Bool:
+        """Returns the rows of all other kinds, if their clocks make them events."""
+        kinds = set(self.log.words(self.label)) - self.log.labels(self.label, calls | self.rows)
+        return self.log.table.column(self.label).among(kinds if self.exchange.clocks.own else ())
 
     def clock_lines(self) -> list[str]:
         """Writes the lines for the clocks, which suit the table of the calls too."""
@@ -127,14 +134,14 @@ class Surroundings:
         order = [line for line in self.exchange.run_lines() if line.startswith("processes")]
         return [*order, BESIDE] if self.exchange.clocks.own else []
 
-    def tables(self, *, has_intervals: bool) -> Tables:
-        """Writes the table for these rows.
+    def tables(self, rows: Bool, *, has_intervals: bool) -> Tables:
+        """Writes the table for these rows, and those of unknown kinds.
 
         has_intervals: whether a call has a start, so that only times can place a message in it.
         """
         log = self.log
         exchange = self.exchange
-        time = log.time_column("time", self.rows) if self.rows.any() else None
+        time = log.time_column("time", rows)
         lines = ["[event]", *exchange.process_lines()]
         if has_intervals and not time:
             lines.append(f'kind = {{ constant = "{INTERNAL}" }}')
