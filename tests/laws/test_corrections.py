@@ -197,6 +197,6 @@ def test_a_missing_unit_is_the_only_advice():
 @pytest.mark.parametrize("broken", [False, True])
 def test_the_printed_description_works_once_it_has_verbs(container, broken):
     words = {"send": "flung", "recv": "caught"}
-    rows = [row | {"event": words[row["event"]]} for row in clocks(broken)]
+    rows = [row | {"event": words[row["event"]], "vc": None} for row in clocks(broken)]
     verbs = {"flung => VERB": "flung => send", "caught => VERB": "caught => receive"}
     assert follow_advice(container(rows, "run"), verbs)[1] == broken

@@ -683,28 +683,6 @@ class _Trial:
                 "map them."
             )
             yield OpenQuestion("unread", "kind", question)
-        elif "vclock" not in self.targets and (path := self.unused_vector_clock()):
-            yield OpenQuestion(
-                "unread",
-                "kind",
-                f"`{path}` looks like a vector clock. Map it to `vclock` to check it.",
-            )
-
-    def unused_vector_clock(self) -> str | None:
-        """Returns a column that looks like a vector clock, if no line uses it.
-
-        It has the name of a vector clock, and several numbers in a cell.
-        """
-        named = (path for path in self.spare if is_named(re.split(r"[.\[]", path)[0], "vclock"))
-        several = re.compile(r"\d\D*[,;|]\D*\d")
-        return next(
-            (
-                path
-                for path in named
-                if any(several.search(cell or "") for cell in self.spare[path])
-            ),
-            None,
-        )
 
     def other_subject(self) -> str | None:
         """Returns the subject that the log's words show, if that subject has checks of its own."""

@@ -368,7 +368,9 @@ class LogColumns:
         for path in common:
             if is_named(path, "to", "key", "argument", "answer") or path in (*ends, "code"):
                 continue
-            if is_logical_clock(path):
+            if is_logical_clock(path) or (
+                self.is_table and words(path)[:1] in (["msg"], ["message"])
+            ):
                 continue
             values = self.words(path)
             if len(peers.intersection(values)) * 2 > len(values):
