@@ -76,7 +76,8 @@ def _may_change(part: Part, path: str, field: str) -> bool:
     if field in CLOCKS:  # A lower clock is the one before the event, or that of its message.
         is_clock = name_clock(path, part.log.examples(path)) == field
         return is_clock and _add_up(part, [path]) > _add_up(part, part.paths(field))
-    is_length = has_word(path, "log") and has_word(path, "@measures")
+    # The draft takes a length that agrees with the entries, although no line maps it.
+    is_length = has_word(path, "log") and has_word(path, "@measures") and path not in part.log.used
     return (is_length and field == "raft.entry_terms") or is_named(path, *ROLES[field])
 
 

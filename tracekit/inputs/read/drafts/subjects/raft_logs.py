@@ -184,11 +184,15 @@ class RaftLogs:
     def _find_misfit(self, has_log: Bool) -> str | None:
         """Returns a column of lengths or commits that contradicts the logs as they were read."""
         log = self.log
-        rows = has_log & (self._ends != NO_NUMBER) & ~log.meant("send", "receive", DROP)
+        stores = (self._ends != NO_NUMBER) & ~log.meant("send", "receive", DROP)
+        rows = has_log & stores
         lengths = [p for p in log.free() if has_word(p, "log") and has_word(p, "len length size")]
         for path in (*lengths, *log.ranked("raft.last_index")):
-            if len(unique((self._numbers(path) - self._ends)[rows & log.present(path)])) > 1:
+            offsets = self._numbers(path) - self._ends
+            if len(unique(offsets[rows & log.present(path)])) > 1:
                 return path
+            if path in lengths and len(unique(offsets[stores & log.present(path)])) == 1:
+                log.take(path)
 
         commit = log.named("raft.commit") or log.covering(log.meant("commit"), "raft.index")
         ends = self._highest_so_far(self._ends)  # A log that has lost committed entries is a bug.
