@@ -148,8 +148,7 @@ class Violation:
         not give it.
     other_lines: the last few other log lines with the id that a monitor's `per` names, each as its
         ``file:line`` and its text.
-    guess: in a check's first violation, the guessed columns and labels that it rests on, and how to
-        correct them.
+    guess: the guessed columns and labels that it rests on, and how to correct them.
     """
 
     anomaly: str

@@ -91,8 +91,9 @@ def test_a_clock_from_before_the_event_withholds_nothing():
 
 
 @pytest.mark.slow
-def test_no_accusation_through_a_second_label_with_the_same_meaning():
-    rows = locks(*TURNS, "w0 lock_acquired", "w1 gave_up", "w0 lock_released")
+@pytest.mark.parametrize("label", ["gave_up", "lock_gave_up"])
+def test_no_accusation_through_a_second_label_with_the_same_meaning(label):
+    rows = locks(*TURNS, "w0 lock_acquired", f"w1 {label}", "w0 lock_released")
     rows[-2]["waited_ms"] = 600
     file = as_csv(rows, "run")
     result = tracekit.analyze(file)
@@ -102,7 +103,7 @@ def test_no_accusation_through_a_second_label_with_the_same_meaning():
     assert command("convert", file, "-o", "saved.parquet")[0] == 0
     assert command("analyze", "saved.parquet")[0] == 3
     assert tracekit.analyze(tracekit.read_trace(file)).exit_code == 3
-    assert tracekit.analyze(file, lines="event=gave_up => ignore").exit_code == 0
+    assert tracekit.analyze(file, lines=f"event={label} => ignore").exit_code == 0
 
 
 @pytest.mark.slow
@@ -110,6 +111,30 @@ def test_a_violation_among_other_labels_stands():
     rows = locks("w1 gave_up", *TURNS, *TURNS[::2][:2], *TURNS[1::2][:2])
     rows[0]["waited_ms"] = 600
     assert tracekit.analyze(as_csv(rows, "run")).exit_code == 1
+
+
+@pytest.mark.slow
+def test_no_accusation_if_a_second_label_for_recording_shifts_the_snapshots():
+    snapshot = ["a state_saved", "a marker_out b", "b marker_in a", "b state_saved"]
+    snapshot += ["b marker_out a", "a marker_in b", "a send b", "b recv a"]
+    steps = ["a checkpoint_triggered", *snapshot] * 2
+    rows = [dict(zip(("node", "event", "peer"), step.split(), strict=False)) for step in steps]
+    file = as_json_lines(rows, "run")
+    assert tracekit.analyze(file).exit_code == 3
+    assert tracekit.analyze(file, lines="event=checkpoint_triggered => ignore").exit_code == 0
+
+
+@pytest.mark.slow
+def test_no_pass_for_clocks_whose_sends_were_not_recognized():
+    steps = [
+        ("a", "flung", None, 1),
+        ("a", "flung", None, 2),
+        ("b", "recv", "a", 1),
+        ("b", "recv", "a", 2),
+    ]
+    rows = [dict(zip(("node", "event", "src", "lamport"), step, strict=True)) for step in steps]
+    code, output = command("analyze", as_csv(rows, "run"))
+    assert code == 3 and "no recognized sends" in output
 
 
 def test_a_violation_says_which_columns_and_labels_it_rests_on():

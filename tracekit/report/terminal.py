@@ -515,7 +515,9 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
         later = f"later than {check.later_than}, and not known to follow from it"
         lines += [" " * LABEL + line for line in wrapped(later, width - LABEL)]
     for violation in check.violations[:shown]:
-        lines += ["", *(f"  {line}".rstrip() for line in finding(violation, width - 2, style))]
+        # It is enough to say once what was guessed.
+        brief = violation if violation is check.violations[0] else replace(violation, guess="")
+        lines += ["", *(f"  {line}".rstrip() for line in finding(brief, width - 2, style))]
 
     lines += (
         ["", *(f"  {line}" for line in wrapped(clean(check.common_cause), width - 2))]

@@ -150,9 +150,9 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
 
     certain, evidence = sift_violations(result, trace, is_read, list_more)
     if certain:
-        first = replace(certain[0], guess=describe_guess(certain[0], trace, is_read))
+        described = (replace(one, guess=describe_guess(one, trace, is_read)) for one in certain)
         total = len(certain) if evidence else result.violations_total
-        return replace(result, violations=(first, *certain[1:]), violations_total=total)
+        return replace(result, violations=tuple(described), violations_total=total)
     if not evidence:
         return result
     steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()

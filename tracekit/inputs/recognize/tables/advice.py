@@ -74,9 +74,12 @@ def _list_unitless(overview: Overview, draft: MappingFile) -> list[str]:
 
 
 def _describe(overview: Overview, process: str | None) -> Iterator[str]:
-    chooser = FieldChooser(overview.largest.examples, list(overview.counts), overview.draft)
+    examples = {
+        name: own for name, own in overview.largest.examples.items() if name != overview.kind
+    }
+    chooser = FieldChooser(examples, list(overview.counts), overview.draft)
     fields = {
-        selector: chooser.choose(rows, (process, *selector.names))
+        selector: chooser.choose(rows, (process, *_list_own_ends(process, rows), *selector.names))
         for selector, rows in _list_variants(overview, chooser)
     }
     settings = {one: [spell_setting(*pair) for pair in own.items()] for one, own in fields.items()}
@@ -101,6 +104,12 @@ def _describe(overview: Overview, process: str | None) -> Iterator[str]:
         yield f"only {_as_option('*', 'FIELD={COLUMN}').strip()}."
     if per := find_id(overview.largest, [overview.process, overview.kind]):
         yield f"To follow each id instead: {shell.quoted('--per', per.replace(' ', '_'))}"
+
+
+def _list_own_ends(process: str | None, rows: Rows) -> list[str]:
+    """Returns the columns that repeat the process of some rows, as `src` does in sends."""
+    ends = [name for name in rows[0] if is_named(name, "from", "to")]
+    return [name for name in ends if all(row.get(name) == row.get(process or "") for row in rows)]
 
 
 def _list_variants(overview: Overview, chooser: FieldChooser) -> Iterator[tuple[Selector, Rows]]:

@@ -104,6 +104,13 @@ class FieldChooser:
             own = [path for path in paths if clocks[path] == field and path not in carried]
             wholes = [path.rpartition(".")[0] or path for path in own if field == "vclock"]
             return carried if field == "stamp" else wholes or own
+        if field == "snapshot":
+            return [
+                path
+                for path in paths
+                if is_named(path, "snapshot.id")
+                or (has_word(path, "@snapshot") and has_word(path, "id"))
+            ]
         if field not in TIMES:
             paths = [path for path in paths if not is_named(path, "duration")]
         ranks = [

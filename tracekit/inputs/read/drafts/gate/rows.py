@@ -14,6 +14,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import combinations, product
 
+import numpy as np
+
 from tracekit.base.spelling import letters_of, split_words
 from tracekit.inputs.read.drafts.guesses import CALLS, has_word, is_named, meaning, name_clock
 from tracekit.inputs.read.drafts.log_columns import LogColumns, inline
@@ -98,17 +100,38 @@ def _find_shared_meanings(log: LogColumns, part: Part, column: str) -> Iterator[
             words = frozenset(word for values in mapped for word in values.only(rows).labels)
             by_meaning[meant, words].append(label)
 
-    for common, rare in (pair for alike in by_meaning.values() for pair in combinations(alike, 2)):
-        if letters_of(common) == letters_of(rare):
-            continue
-        # With other words and other cells, `gave_up` is suspect even without `released` in sight.
-        share_a_word = not set(split_words(common)).isdisjoint(split_words(rare))
-        fill_the_same = _list_filled(log, column, common) == _list_filled(log, column, rare)
-        is_alike = (
-            share_a_word or fill_the_same or "f" in part.columns
-        )  # A call may return nothing.
-        suspects = (common, rare) if is_alike else (rare,)
-        yield Suspicion(suspects, ANY_FIELD, f"`{common}` and `{rare}` were given one meaning")
+    for key, alike in by_meaning.items():
+        others = " ".join(
+            label for other in by_meaning if other != key for label in by_meaning[other]
+        )
+        for common, rare in combinations(alike, 2):
+            if letters_of(common) != letters_of(rare):
+                suspects = _choose_suspects(part, column, common, rare, split_words(others))
+                yield Suspicion(
+                    suspects, ANY_FIELD, f"`{common}` and `{rare}` were given one meaning"
+                )
+
+
+def _choose_suspects(
+    part: Part, column: str, common: str, rare: str, vague: Sequence[str]
+) -> tuple[str, ...]:
+    """Returns the labels that a witness must have to be in doubt. That is usually both.
+
+    vague: the words that other meanings have too, such as `lock`.
+    """
+    log = part.log
+    if _find_meaning(log, column, rare) == "record":
+        # Snapshots may be numbered by counting, so that one state too many shifts all the others.
+        records = part.columns["process"].codes[part.drafted][log.meant("record")]
+        if len(set(np.unique(records, return_counts=True)[1])) > 1:
+            return ()
+    share_a_word = any(
+        word in split_words(common) for word in split_words(rare) if word not in vague
+    )
+    fill_the_same = _list_filled(log, column, common) == _list_filled(log, column, rare)
+    if share_a_word or fill_the_same or "f" in part.columns:  # A call may return nothing.
+        return common, rare
+    return (rare,)  # With other words and other cells, `gave_up` is suspect by itself.
 
 
 def _find_meaning(log: LogColumns, column: str, label: str) -> str | None:

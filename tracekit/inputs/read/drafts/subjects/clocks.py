@@ -523,6 +523,11 @@ class Clocks:
                 "No receives were recognized, so no clock is compared with the sender's clock. "
                 "Map `kind`."
             )
+        senders = {parties.who[k] for k in parties.rows[SEND]}
+        silent = {parties.peer[k] for k in parties.rows[RECEIVE]} & {*parties.names} - senders
+        is_unsent = bool(silent) or (not senders and len(parties.names) > 1)
+        if needs_messages and is_unsent and parties.rows[INTERNAL] and target not in self.carried:
+            return "Some receives come from a process with no recognized sends. Map `kind`."
         if self._lacks_messages(own):
             return (
                 "Some sends or receives lack their own process's clock. "
