@@ -118,7 +118,8 @@ def _describe_label(label: str, draft: MappingFile) -> str | None:
     meanings = [values[label] for values in translations if label in values]
     if templates := draft.layout.templates.get(draft.label):
         meanings = apply_templates(templates, Values.constant(label, 1))[MEANING].labels
-    return f"`{label}` means {' '.join(map(str, meanings))}" if meanings else None
+    meant = " ".join(map(str, meanings))
+    return f"`{label}` means {meant}" if meant else None
 
 
 def steps_to_confirm(

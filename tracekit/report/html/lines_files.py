@@ -19,13 +19,23 @@ from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.files import LogFiles, list_endings, looks_like_log, name_apart
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, Trace
+from tracekit.trace.trace import LABEL, MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, Trace
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
 
 BOOKKEEPING = frozenset(
-    {"source", "line", "index", "time_ns", "true_time_ns", MAY_BE_TORN, OUTCOME_WORD, SAME_LINE}
+    {
+        "source",
+        "line",
+        "index",
+        "time_ns",
+        "true_time_ns",
+        LABEL,
+        MAY_BE_TORN,
+        OUTCOME_WORD,
+        SAME_LINE,
+    }
 )
 MAX_OTHER_LINES = 4_000_000
 """About this many lines without an event are listed for one run."""

@@ -25,7 +25,7 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import listed, shorten
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
-from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, VALUE_SPELLING, Trace
+from tracekit.trace.trace import LABEL, MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, VALUE_SPELLING, Trace
 
 NOT_WRITTEN = frozenset(
     {
@@ -35,6 +35,7 @@ NOT_WRITTEN = frozenset(
         "op",
         "time_ns",
         "true_time_ns",
+        LABEL,
         MAY_BE_TORN,
         OUTCOME_WORD,
         SAME_LINE,

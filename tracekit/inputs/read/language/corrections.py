@@ -18,7 +18,8 @@ import numpy as np
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
-from tracekit.errors import TracekitError, nearest
+from tracekit.base.spelling import near_miss
+from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.arithmetic import is_range, is_sum
 from tracekit.inputs.read.language.description import NO_VERB, TIME_FIELD
@@ -141,7 +142,7 @@ def not_a_table(path: Path) -> TracekitError:
 
 def _name_column(field: str, line: Line) -> str:
     if field not in FIELDS and not TIME_FIELD.fullmatch(field):
-        want = ", ".join(nearest(field, FIELDS) or FIELDS)
+        want = near_miss(field, FIELDS) or ", ".join(FIELDS)
         raise invalid_line(f"a guess has no field `{field}` to correct", line.at, want=want)
     return USUAL_NAMES.get(field, field)
 

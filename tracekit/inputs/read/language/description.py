@@ -307,7 +307,8 @@ class Description:
     def validate(self) -> None:
         """Finds the mistakes that show without a log. Raises TracekitError TK211."""
         if not self.events:
-            raise invalid_line(NO_VERB, self.lines[-1].at)
+            advice = "add one; to correct a guess instead, use --line or tracekit.toml"
+            raise invalid_line(NO_VERB, self.lines[-1].at, help=advice)
         for line, clause in self.events:
             self._refuse_misspellings(line, clause)
             self._refuse_wrong_ranges(line, clause)

@@ -34,11 +34,11 @@ from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
 from tracekit.history.operations import client_rows
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import MAY_BE_TORN, Trace, having
+from tracekit.trace.trace import LABEL, MAY_BE_TORN, Trace, having
 
 APPLIED = "raft.apply_index"
 SNAPSHOT = "raft.snapshot_index"
-FOR_WITNESSES = {"name", "source", "line", "time_ns", "true_time_ns", MAY_BE_TORN}
+FOR_WITNESSES = {"name", "source", "line", "time_ns", "true_time_ns", LABEL, MAY_BE_TORN}
 
 
 def _fields(trace: Trace, *prefixes: str) -> set[str]:
