@@ -68,6 +68,14 @@ def test_no_accusation_through_a_column_that_is_named_for_another_role():
     assert tracekit.analyze(file, lines="* => process={peer}").exit_code == 1
 
 
+@pytest.mark.slow
+def test_no_accusation_through_values_that_are_named_like_a_sender():
+    steps = [("put", "east"), ("put", "west"), ("get", "east")]
+    rows = [{"client": "c1", "op": op, "key": "x", "origin": origin} for op, origin in steps]
+    code, output = command("analyze", as_json_lines(rows, "run"))
+    assert code == 3 and "`origin` is named like a sender" in output
+
+
 @pytest.mark.sweep(quick=1, slow=6)
 @pytest.mark.parametrize("container", CONTAINERS)
 @pytest.mark.parametrize(("won", "code"), [(4, 3), (3, 1)])

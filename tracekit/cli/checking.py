@@ -328,7 +328,8 @@ def _suggest_lines(
         has_shown_lines = has_templates and not is_fruitless_draft(run.result)
         if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):
             logs += own
-        if checked_nothing or _is_misread(run.result):
+        is_anonymous = len(run.result.trace.processes) == 1
+        if checked_nothing or is_anonymous or _is_misread(run.result):
             misread += map(as_file, own)
             draft = draft or drafts.get(run.files)
 

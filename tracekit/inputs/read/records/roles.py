@@ -19,6 +19,7 @@ from tracekit.inputs.read.tables.records import RecordTable
 
 UNITS = ("ns", "us", "ms", "s")
 MAX_KINDS = 200
+MAX_CODES = 20
 MIN_IDS = 8
 UNNAMED = 1000
 """The rank of a name that suggests nothing."""
@@ -91,7 +92,7 @@ def find_kind(records: RecordTable, taken: Collection[str | None] = ()) -> str |
         if not is_named_word and not ((is_code or has_words) and _repeats(records, name)):
             continue
         kinds = count_values(records, name)
-        if kinds <= MAX_KINDS and (kinds > 1 or rank < UNNAMED):
+        if kinds <= (MAX_KINDS if has_words else MAX_CODES) and (kinds > 1 or rank < UNNAMED):
             is_vague = kinds == 1 or not has_words
             ranks[name] = rank == UNNAMED, is_vague, rank, _count_layouts(records, name), name
     return min(ranks, key=ranks.__getitem__, default=None)

@@ -14,11 +14,10 @@ from collections.abc import Iterator
 from tracekit.base import shell
 from tracekit.base.words import clean, listed
 from tracekit.inputs.parse.values import label
-from tracekit.inputs.read.drafts.guesses import is_logical_clock, is_named, lacks_unit
+from tracekit.inputs.read.drafts.guesses import has_word, is_logical_clock, is_named, lacks_unit
 from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns, spell_setting
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.column_reader import TIME_TARGETS
-from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.inputs.read.records.roles import count_values, find_id
 from tracekit.inputs.read.tables.selectors import Selector, parse_selector
 from tracekit.inputs.recognize.tables.fields import FieldChooser
@@ -37,9 +36,8 @@ def advise(overview: Overview) -> str:
     draft = overview.draft
     is_one_file = len(overview.tables) == 1  # Otherwise each file may be a process.
     process = overview.process or (_find_unnamed_process(overview) if is_one_file else None)
-    lacks_process = draft and any(source.columns == (FILE,) for source in draft.sources)
-    if lacks_process and process and is_one_file:
-        lines = ["The guess found no process. If this column names it, add:"]
+    if process and is_one_file and _misses_process(draft, process):
+        lines = ["The guess may have missed the process. If this column names it, add:"]
         lines.append(_as_option("*", spell_setting("process", process)))
     elif draft and (unitless := _list_unitless(overview, draft)):
         lines = ["The guess lacks a unit. Add this, with ns, us, ms or s for UNIT:"]
@@ -47,6 +45,13 @@ def advise(overview: Overview) -> str:
     else:
         lines = list(_describe(overview, process or ("COLUMN" if is_one_file else None)))
     return "\n".join([str(overview), "", *map(clean, lines)])
+
+
+def _misses_process(draft: MappingFile | None, column: str) -> bool:
+    """Whether a draft takes the process from the file's name, or from one other column."""
+    sources = in_own_columns(draft) if draft else []
+    columns = {name for one in sources if one.target == "process" for name in one.columns}
+    return len(columns) == 1 and column not in columns
 
 
 def _find_unnamed_process(overview: Overview) -> str | None:
@@ -114,10 +119,15 @@ def _list_own_ends(process: str | None, rows: Rows) -> list[str]:
 
 def _list_variants(overview: Overview, chooser: FieldChooser) -> Iterator[tuple[Selector, Rows]]:
     """Yields a selector and some rows for each kind, or for each sort of row within it."""
-    states = [name for name in overview.list_shared() if is_named(name, "raft.role")]
+    states = [name for name in overview.list_shared() if has_word(name, "role state status")]
     for kind in filter(None, overview.list_kinds()):
         rows = overview.examples[kind]
-        taken = [overview.kind, *states, *chooser.choose(rows, [overview.kind]).values()]
+        fields = chooser.choose(rows, [overview.kind])
+        taken = [overview.kind, overview.process, *fields.values()]
+        if not has_word(kind, "role state"):  # Only a change of role depends on the new one.
+            taken += states
+        if "outcome" in fields:
+            taken += [name for name in rows[0] if is_named(name, "outcome")]
         dividers = [name for name in rows[0] if name not in taken and _divides(name, rows)]
         variants = defaultdict(list)
         for row in rows:
@@ -130,7 +140,10 @@ def _divides(name: str, rows: Rows) -> bool:
     """Whether a column has a few words that say more about what some rows are."""
     words = {label(row.get(name, "")) for row in rows}
     are_few_words = 1 < len(words) <= MAX_VARIANTS and not re.search(r"\d", "".join(words))
-    return are_few_words and is_named(name, *VARIANT_ROLES)
+    has_markers = any(has_word(word, "@marker") for word in words)
+    return are_few_words and (
+        has_markers or has_word(name, "role") or is_named(name, *VARIANT_ROLES)
+    )
 
 
 def _as_option(template: str, *words: str) -> str:

@@ -19,6 +19,7 @@ from tracekit.inputs.read.drafts.guesses import (
     outcome_of,
     rank,
     unit_of,
+    words,
 )
 from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns
 from tracekit.inputs.read.language.mapping import MappingFile
@@ -39,6 +40,8 @@ LOCKS = {"lock": "lock.name", "token": "lock.token"}
 STORES = {"key": "key", "request": "op", "old": "expected", "outcome": "outcome"}
 STORES |= {"value": "argument answer", "result": "answer", **TIMES}
 """By field, the roles of the columns that may give it. The first field has the first choice."""
+BY_KIND = (*RAFT, "peer")
+"""The fields whose columns differ between kinds of rows, so that a draft may know only some."""
 
 
 class FieldChooser:
@@ -57,13 +60,17 @@ class FieldChooser:
     ) -> None:
         self.cells = {path: list(map(label, cells)) for path, cells in examples.items()}
         self.guessed = defaultdict[str | None, list[str]](list)
+        self.units: dict[str, str] = {}
         for source in in_own_columns(draft) if draft else ():
             field = "message" if source.target == LISTED else FIELD_OF.get(source.target)
             self.guessed[field] += source.columns
+            if draft and source.target not in draft.doubted:
+                self.units |= dict.fromkeys(source.columns, source.unit)
+        self.guessed["value"] += self.guessed["result"]  # A response has only a `value`.
         self.roles = CLOCKS | self._list_roles([*examples, *labels])
 
     def _list_roles(self, names: Sequence[str]) -> dict[str, str]:
-        if any(is_named(path, "raft.term") for path in self.cells):
+        if any(is_named(path, "raft.term") or has_word(path, "term") for path in self.cells):
             return RAFT
         if any(has_word(name, "@marker @snapshot @channel") for name in names):
             return SNAPSHOTS
@@ -87,13 +94,14 @@ class FieldChooser:
             # A clock may have a column for each of its components.
             filled = {*paths, *(path.rpartition(".")[0] for path in paths)} - {*chosen.values()}
             candidates = self.guessed[field]
-            if field != "message" or not candidates:  # By its name, any id may be a message's.
+            if not candidates or field in BY_KIND:
                 candidates = [*candidates, *self._rank(field, paths)]
             if field == "outcome":
                 candidates = [path for path in candidates if not _has_results(path, rows)]
             if path := next((path for path in candidates if path in filled), None):
                 chosen[field] = path
-        if "took" in chosen and lacks_unit(chosen["took"], self.cells[chosen["took"]]):
+        took = chosen.get("took")
+        if took and took not in self.units and lacks_unit(took, self.cells[took]):
             del chosen["took"]  # In a wrong unit, it would excuse a violation or invent one.
         return {self._add_unit(field, path): path for field, path in chosen.items()}
 
@@ -105,24 +113,28 @@ class FieldChooser:
             wholes = [path.rpartition(".")[0] or path for path in own if field == "vclock"]
             return carried if field == "stamp" else wholes or own
         if field == "snapshot":
-            return [
-                path
-                for path in paths
-                if is_named(path, "snapshot.id")
-                or (has_word(path, "@snapshot") and has_word(path, "id"))
+            with_word = [
+                path for path in paths if has_word(path, "@snapshot") and has_word(path, "id")
             ]
+            return [path for path in paths if is_named(path, "snapshot.id")] + with_word
         if field not in TIMES:
-            paths = [path for path in paths if not is_named(path, "duration")]
+            others = {path for own in self.guessed.values() for path in own if field not in BY_KIND}
+            paths = [
+                path for path in paths if path not in others and not is_named(path, "duration")
+            ]
         ranks = [
             (place, at, path)
             for place, role in enumerate(self.roles[field].split())
             for path in paths
             if (at := rank(path, role)) is not None
         ]
-        return [path for _, _, path in sorted(ranks)]
+        terms = [path for path in paths if field == "term" and words(path)[-1:] == ["term"]]
+        return [path for _, _, path in sorted(ranks)] + terms
 
     def _add_unit(self, field: str, path: str) -> str:
-        unit = unit_of(path, self.cells.get(path, ())) if field in TIMES else None
+        if field not in TIMES:
+            return field
+        unit = self.units.get(path) or unit_of(path, self.cells.get(path, ()))
         return f"{field}_{unit}" if unit in UNIT_WORDS else field
 
 

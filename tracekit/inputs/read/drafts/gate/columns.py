@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator, Sequence
-from functools import partial
 
-from tracekit.inputs.read.drafts.guesses import has_word, is_named, name_clock, rank
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.drafts.guesses import has_word, is_named, name_clock
 from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
 from tracekit.inputs.read.drafts.parts import Part
+from tracekit.inputs.read.mappings.events.column_reader import VALUE_TARGETS
 
 STATES = {
     "raft.entry_terms": ("log entries", "@raft.log"),
@@ -17,12 +17,18 @@ STATES = {
     "replica.value": ("the states of replicas", "state"),
 }
 """By field, what it holds, and the words in the name of a column that has it."""
-OWN_ROLES = {"process": ("process", "client"), "lamport": ("lamport",), "vclock": ("vclock",)}
+OWN_ROLES = {
+    "process": ("process", "client"),
+    "lamport": ("lamport",),
+    "vclock": ("vclock",),
+    **dict.fromkeys(VALUE_TARGETS, ("argument", "answer", "new", "member")),
+}
 OTHER_ROLES = {
-    "message": "a message",
-    "op": "a request",
     "peer": "the other process",
     "to": "a recipient",
+    "message": "a message",
+    "op": "a request",
+    "from": "a sender",
     "raft.term": "a term",
 }
 
@@ -59,32 +65,31 @@ def _question_roles(part: Part) -> Iterator[OpenQuestion]:
     """A name need not fit its role, since `agent` and `lc` are right. It must not fit another."""
     for source in part.mapping.sources if part.mapping else ():
         # A table with both ends of each message takes the process from either, by the kind of row.
-        if source.target not in OWN_ROLES or source.when or source.unless:
+        has_two_ends = source.target == "process" and len(set(part.paths("process"))) > 1
+        if source.target not in OWN_ROLES or has_two_ends:
             continue
         for path in source.columns:
-            other = min(OTHER_ROLES, key=partial(_rank, path))
-            fits_other = _rank(path, other) < min(
-                _rank(path, one) for one in OWN_ROLES[source.target]
-            )
-            if fits_other and not (source.target == "process" and _may_be_process(part, path)):
-                because = f"`{path}` is named like {OTHER_ROLES[other]}"
-                reading = {"if": "it is one", "because": because}
-                yield OpenQuestion("unsure", source.target, [reading])
-
-
-def _rank(path: str, role: str) -> float:
-    place = rank(path, role)
-    return math.inf if place is None else place
+            other = next((name for role, name in OTHER_ROLES.items() if is_named(path, role)), None)
+            if source.target == "process":
+                is_fine = _may_be_process(part, path)
+            else:
+                is_fine = is_named(path, *OWN_ROLES[source.target])
+            if other and not is_fine:
+                field = "value" if source.target in VALUE_TARGETS else source.target
+                question = (
+                    f"`{path}` is named like {other}, but was taken for the {field}. "
+                    f"Name the right column with --line '* => {field}={{COLUMN}}'."
+                )
+                yield OpenQuestion("unsure", source.target, question)
 
 
 def _may_be_process(part: Part, path: str) -> bool:
     """Whether a name only seems to be for another role, as `zone_id` does, or a lone `peer`."""
-    if not is_named(path, "peer", "to", "raft.term"):
+    if not has_word(path, "@peer dst dest destination receiver recipient term"):
         return not has_word(path, "msg message request req rpc")
     log = part.log
-    has_messages = (
-        part.columns.get("kind") and part.columns["kind"].among(("send", "receive")).any()
-    )
+    kinds = part.columns.get("kind", Values.absent(0))
+    has_messages = kinds.among(("send", "receive")).any()
     names = set(log.words(path))
     has_rival = any(not names.isdisjoint(log.words(one)) for one in log.paths if one != path)
     return not has_messages and not has_rival
