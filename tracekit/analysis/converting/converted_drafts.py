@@ -21,10 +21,9 @@ from tracekit.trace.trace import LABEL, Trace
 
 def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     """Returns the trace with a question for each misreading that may decide, and the questions."""
-    columns = {name: column for name, column in trace.columns.items() if name != LABEL}
     drafts = drafts_of(trace)
     if not any(one.layout.templates or one.layout.pattern or one.suspicions for one in drafts):
-        return replace(trace, columns=columns), []
+        return without_labels(trace), []
     result = analyze(trace)
     suspects: dict[str, set[str]] = {}
     for check in result.checks:
@@ -41,7 +40,14 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     ]
     new = [question for question in questions if question not in trace.run.unsure]
     run = replace(trace.run, unsure=(*trace.run.unsure, *new))
-    return replace(trace, run=run, columns=columns), questions
+    return without_labels(replace(trace, run=run)), questions
+
+
+def without_labels(trace: Trace) -> Trace:
+    """Drops the labels of a drafted table's rows, which only serve to find misreadings."""
+    if LABEL not in trace:
+        return trace
+    return replace(trace, columns={k: one for k, one in trace.columns.items() if k != LABEL})
 
 
 def with_questions_of(checks: Iterable[CheckResult], trace: Trace) -> Trace:

@@ -96,7 +96,7 @@ def _with_file(trace: Trace, path: Path) -> Trace:
 
 
 def _read_like_analyze(source: Source, choices: tuple[Choice, ...] = ()) -> list[Trace]:
-    from tracekit.analysis.converting.converted_drafts import with_suspicions
+    from tracekit.analysis.converting.converted_drafts import with_suspicions, without_labels
     from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_prose
     from tracekit.inputs.settings import Settings
     from tracekit.inputs.whole.python_values import traces_of
@@ -105,7 +105,7 @@ def _read_like_analyze(source: Source, choices: tuple[Choice, ...] = ()) -> list
     for trace in traces_of(source, Settings(from_=choices)):
         # `Trace.to_pandas` leaves the log's text behind, and cannot look for misreadings itself.
         may_misread = any(guesses_from_prose(one) or one.suspicions for one in drafts_of(trace))
-        traces.append(with_suspicions(trace)[0] if may_misread else trace)
+        traces.append(with_suspicions(trace)[0] if may_misread else without_labels(trace))
     return traces
 
 

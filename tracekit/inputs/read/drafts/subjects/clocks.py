@@ -525,7 +525,9 @@ class Clocks:
             )
         senders = {parties.who[k] for k in parties.rows[SEND]}
         silent = {parties.peer[k] for k in parties.rows[RECEIVE]} & {*parties.names} - senders
-        is_unsent = bool(silent) or (not senders and len(parties.names) > 1)
+        # A vector shows by itself which event a receive follows.
+        lacks_sends = not senders and len(parties.names) > 1 and "vclock" not in self.own
+        is_unsent = bool(silent) or lacks_sends
         if needs_messages and is_unsent and parties.rows[INTERNAL] and target not in self.carried:
             return "Some receives come from a process with no recognized sends. Map `kind`."
         if self._lacks_messages(own):
