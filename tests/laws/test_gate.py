@@ -46,13 +46,13 @@ def test_no_pass_while_a_clock_or_a_state_is_unread(container, column, cells):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("read", "code"), [(None, 3), (1, 0)])
+@pytest.mark.parametrize(("read", "code"), [("nil", 3), ("2.5", 0), ("2.50", 0)])
 def test_no_pass_for_a_store_unless_a_read_returns_what_was_written(read, code):
     rows = [
-        {"client": "c1", "op": "put", "key": "x", "value": 1, "start_ms": 0, "end_ms": 9},
+        {"client": "c1", "op": "put", "key": "x", "value": "2.5", "start_ms": 0, "end_ms": 9},
         {"client": "c2", "op": "get", "key": "x", "value": read, "start_ms": 1, "end_ms": 5},
     ]
-    assert tracekit.analyze(as_json_lines(rows, "run")).exit_code == code
+    assert tracekit.analyze(as_csv(rows, "run")).exit_code == code
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 import numpy as np
+import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import combine_codes, unique
@@ -65,6 +66,9 @@ def _unread_writes(run: Trace) -> Alternative | None:
     if not {"read", "write", "delete"}.issuperset(calls.labels):
         return None
     values = Values.of_column(run.get("value"), len(run))
+    # The checks decide whether 2.50 is 2.5. Here it is enough that it may be.
+    plain = pc.replace_substring_regex(values.distinct.cast(pa.string()), r'(\.\d*?)0+\b|"', r"\1")
+    values = Values(values.codes, pc.utf8_rtrim(plain, "."))
     is_write = calls.among(["write"])
     written = values.only(is_write).distinct
     returned = values.only(run.is_kind(Kind.OK) & ~is_write).distinct
