@@ -14,7 +14,7 @@ from tests.inputs.read.descriptions.support import command
 from tests.laws.containers import CONTAINERS, FILES, as_csv, as_json_lines, as_parquet
 from tracekit.cli.main import main
 
-pytestmark = pytest.mark.usefixtures("in_own_folder")
+pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
 
 
 def clocks(broken):
@@ -72,7 +72,7 @@ FACTS = [
 ]
 
 
-@pytest.mark.sweep(quick=3, slow=30)
+@pytest.mark.sweep(slow=30)
 @pytest.mark.parametrize("container", CONTAINERS)
 @pytest.mark.parametrize("broken", [False, True])
 @pytest.mark.parametrize(("write", "column", "field"), FACTS)
@@ -86,7 +86,7 @@ def test_a_corrected_column_reads_like_one_with_the_usual_name(
     assert verdicts(odd, lines=f"* => {field}={{zork}}") == usual
 
 
-@pytest.mark.sweep(quick=1, slow=4)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("container", FILES)
 def test_ignored_rows_read_as_if_they_were_not_there(container):
     rows = calls(broken=True)
@@ -97,7 +97,6 @@ def test_ignored_rows_read_as_if_they_were_not_there(container):
     assert "corrected: op=peek => ignore" in result.trace.accounts[0].notes
 
 
-@pytest.mark.slow
 def test_the_corrected_process_wins_over_a_column_with_a_usual_name():
     rows = [
         row | {"host": "ab"[k // 6]} for k, row in enumerate(rename(clocks(False), "node", "agent"))
@@ -106,7 +105,6 @@ def test_the_corrected_process_wins_over_a_column_with_a_usual_name():
     assert result.exit_code == 0 and sorted(result.trace.processes) == ["x", "y", "z"]
 
 
-@pytest.mark.slow
 def test_corrections_work_from_settings_and_in_saved_files():
     file = as_csv(rename(clocks(broken=True), "node", "agent"), "run")
     line = "* => process={agent}"
@@ -118,7 +116,6 @@ def test_corrections_work_from_settings_and_in_saved_files():
     assert code == 1 and f"corrected: {line}" in output
 
 
-@pytest.mark.slow
 def test_ignoring_evidence_does_not_earn_a_pass():
     rows = [
         {"node": "n1", "event": "become_leader", "term": 1},
@@ -132,14 +129,12 @@ def test_ignoring_evidence_does_not_earn_a_pass():
     assert named.exit_code == 0
 
 
-@pytest.mark.slow
 def test_a_correction_that_the_guess_cannot_use_withholds_the_verdict():
     rows = [row | {"zork": k % 3} for k, row in enumerate(clocks(broken=False))]
     result = tracekit.analyze(as_csv(rows, "run"), lines="* => token={zork}")
     assert result.exit_code == 3 and "cannot use the column" in " ".join(str(result).split())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "says"),
     [
@@ -155,7 +150,6 @@ def test_a_wrong_correction_is_named(line, says):
     assert code == 2 and says in output
 
 
-@pytest.mark.slow
 def test_only_a_guessed_table_can_be_corrected():
     Path("run.log").write_text("n1 became leader for term 1\nn2 became leader for term 2\n")
     assert command("simulate", "raft", "--operations", "3", "-o", "own.parquet")[0] == 0
@@ -176,7 +170,6 @@ def follow_advice(file, replacements):
     return options, command("analyze", file, *options)[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("broken", [False, True])
 def test_a_missing_process_is_the_only_advice(broken):
     rows = [row | {"vc": None} for row in rename(clocks(broken), "node", "agent")]
@@ -185,14 +178,13 @@ def test_a_missing_process_is_the_only_advice(broken):
     assert options == ["--line", "* => process={agent}"] and code == broken
 
 
-@pytest.mark.slow
 def test_a_missing_unit_is_the_only_advice():
     rows = [row | {"took_ms": 3000} for row in calls(broken=True)]
     options, code = follow_advice(as_csv(rename(rows, "took_ms", "took"), "run"), {"UNIT": "us"})
     assert options == ["--line", "* => took_us={took}"] and code == 1
 
 
-@pytest.mark.sweep(quick=1, slow=6)
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("container", [as_csv, as_json_lines, as_parquet])
 @pytest.mark.parametrize("broken", [False, True])
 def test_the_printed_description_works_once_it_has_verbs(container, broken):

@@ -8,7 +8,7 @@ import tracekit
 from tests.inputs.read.descriptions.support import command
 from tests.laws.containers import CONTAINERS, as_csv, as_json_lines
 
-pytestmark = pytest.mark.usefixtures("in_own_folder")
+pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
 
 
 def leaders(*terms):
@@ -25,7 +25,7 @@ def locks(*steps):
 TURNS = [f"w{k % 2} lock_{did}" for k in range(4) for did in ("acquired", "released")]
 
 
-@pytest.mark.sweep(quick=1, slow=8)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("container", CONTAINERS)
 @pytest.mark.parametrize(
     ("column", "cells"),
@@ -45,7 +45,6 @@ def test_no_pass_while_a_clock_or_a_state_is_unread(container, column, cells):
     assert tracekit.analyze(file, check="raft.election-safety").exit_code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("read", "code"), [("nil", 3), ("2.5", 0), ("2.50", 0)])
 def test_no_pass_for_a_store_unless_a_read_returns_what_was_written(read, code):
     rows = [
@@ -55,7 +54,6 @@ def test_no_pass_for_a_store_unless_a_read_returns_what_was_written(read, code):
     assert tracekit.analyze(as_csv(rows, "run")).exit_code == code
 
 
-@pytest.mark.slow
 def test_no_accusation_through_a_column_that_is_named_for_another_role():
     rows = [
         {"peer": "n1", "event": "send", "lamport": 5},
@@ -68,7 +66,6 @@ def test_no_accusation_through_a_column_that_is_named_for_another_role():
     assert tracekit.analyze(file, lines="* => process={peer}").exit_code == 1
 
 
-@pytest.mark.slow
 def test_no_accusation_through_values_that_are_named_like_a_sender():
     steps = [("put", "east"), ("put", "west"), ("get", "east")]
     rows = [{"client": "c1", "op": op, "key": "x", "origin": origin} for op, origin in steps]
@@ -76,7 +73,7 @@ def test_no_accusation_through_values_that_are_named_like_a_sender():
     assert code == 3 and "`origin` is named like a sender" in output
 
 
-@pytest.mark.sweep(quick=1, slow=6)
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("container", CONTAINERS)
 @pytest.mark.parametrize(("won", "code"), [(4, 3), (3, 1)])
 def test_no_accusation_while_the_witness_has_another_column_for_its_role(container, won, code):
@@ -84,13 +81,11 @@ def test_no_accusation_while_the_witness_has_another_column_for_its_role(contain
     assert tracekit.analyze(container(rows, "run")).exit_code == code
 
 
-@pytest.mark.slow
 def test_an_unused_column_of_other_rows_withholds_nothing():
     rows = [{"node": "n2", "event": "become_follower", "term": 2, "new_term": 3}, *leaders(3, 3)]
     assert tracekit.analyze(as_json_lines(rows, "run")).exit_code == 1
 
 
-@pytest.mark.slow
 def test_a_clock_from_before_the_event_withholds_nothing():
     steps = [("n1", "send", 4, 5), ("n2", "recv", 0, 1)]
     names = ("node", "event", "lamport_before", "lamport")
@@ -98,7 +93,6 @@ def test_a_clock_from_before_the_event_withholds_nothing():
     assert tracekit.analyze(as_csv(rows, "run")).exit_code == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("label", ["gave_up", "lock_gave_up"])
 def test_no_accusation_through_a_second_label_with_the_same_meaning(label):
     rows = locks(*TURNS, "w0 lock_acquired", f"w1 {label}", "w0 lock_released")
@@ -114,14 +108,12 @@ def test_no_accusation_through_a_second_label_with_the_same_meaning(label):
     assert tracekit.analyze(file, lines=f"event={label} => ignore").exit_code == 0
 
 
-@pytest.mark.slow
 def test_a_violation_among_other_labels_stands():
     rows = locks("w1 gave_up", *TURNS, *TURNS[::2][:2], *TURNS[1::2][:2])
     rows[0]["waited_ms"] = 600
     assert tracekit.analyze(as_csv(rows, "run")).exit_code == 1
 
 
-@pytest.mark.slow
 def test_no_accusation_if_a_second_label_for_recording_shifts_the_snapshots():
     snapshot = ["a state_saved", "a marker_out b", "b marker_in a", "b state_saved"]
     snapshot += ["b marker_out a", "a marker_in b", "a send b", "b recv a"]
@@ -132,7 +124,6 @@ def test_no_accusation_if_a_second_label_for_recording_shifts_the_snapshots():
     assert tracekit.analyze(file, lines="event=checkpoint_triggered => ignore").exit_code == 0
 
 
-@pytest.mark.slow
 def test_no_pass_for_clocks_whose_sends_were_not_recognized():
     steps = [
         ("a", "flung", None, 1),
@@ -154,7 +145,6 @@ def test_a_violation_says_which_columns_and_labels_it_rests_on():
     assert not stated.guess
 
 
-@pytest.mark.slow
 def test_guessed_templates_name_the_doubts_that_they_would_drop():
     Path("run.log").write_text("c1 writes 1 to x\nc1 writes 2 to x\nc1 reads 1 from x\n")
     _, output = command("analyze", "run.log", "-v")

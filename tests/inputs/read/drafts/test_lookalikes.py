@@ -14,12 +14,10 @@ import pytest
 import tracekit
 
 NODES = ("n1", "n2", "n3")
-slow = pytest.mark.slow
+pytestmark = pytest.mark.slow
 
 
-@pytest.fixture(
-    params=["csv", pytest.param("jsonl", marks=slow), pytest.param("parquet", marks=slow)]
-)
+@pytest.fixture(params=["csv", "jsonl", "parquet"])
 def judge(request, tmp_path):
     """Returns a function that gives the verdict on some rows, in each container."""
 
@@ -85,14 +83,10 @@ def with_vectors(name, ticks_on_receipt=True):
     return rows
 
 
-def namings(first, *others):
-    return [first, *(pytest.param(other, marks=slow) for other in others)]
-
-
-@pytest.mark.parametrize("period", namings(1, 4, 12))
+@pytest.mark.parametrize("period", [1, 4, 12])
 @pytest.mark.parametrize(
     "names",
-    namings(
+    [
         "wall logical",
         "hlc.physical_ns hlc.logical",
         "l c",
@@ -106,13 +100,13 @@ def namings(first, *others):
         "wallTime logicalTime",
         "lt c",
         "time clk",
-    ),
+    ],
 )
 def test_half_of_a_hybrid_clock_is_not_accused(judge, names, period):
     assert judge(with_hybrid(*names.split(), period)) != "violated"
 
 
-@pytest.mark.parametrize("name", namings("clock", "lamport", "logical", "lc"))
+@pytest.mark.parametrize("name", ["clock", "lamport", "logical", "lc"])
 def test_a_lamport_clock_that_ignores_the_tick_of_receives_is_accused(judge, name):
     rows = with_lamport(name)
     assert judge(rows) == "holds"
@@ -123,10 +117,10 @@ def test_a_lamport_clock_that_stays_at_zero_is_accused(judge):
     assert judge([row | {"lamport": 0} for row in with_lamport()]) == "violated"
 
 
-@pytest.mark.parametrize("as_list", namings(False, True))
+@pytest.mark.parametrize("as_list", [False, True])
 @pytest.mark.parametrize(
     "name",
-    namings("version_vector", "vv", "vc", "clock", "vector", "version", "vclock", "deps", "seen"),
+    ["version_vector", "vv", "vc", "clock", "vector", "version", "vclock", "deps", "seen"],
 )
 def test_a_vector_that_never_ticks_on_receipt_is_not_accused(judge, name, as_list):
     def hold_last_update_back(rows):
@@ -138,7 +132,7 @@ def test_a_vector_that_never_ticks_on_receipt_is_not_accused(judge, name, as_lis
     assert judge(hold_last_update_back(with_vectors(name))) != "holds"
 
 
-@pytest.mark.parametrize("name", namings("msg_id", "TraceID", "msg_no", "term", "id"))
+@pytest.mark.parametrize("name", ["msg_id", "TraceID", "msg_no", "term", "id"])
 def test_a_column_with_another_role_is_no_lamport_clock(judge, name):
     rows = [{"node": row["node"], "event": row["event"]} for row, _ in exchange()]
     assert judge([row | {name: k // 2 + 1} for k, row in enumerate(rows)]) != "violated"
@@ -153,7 +147,7 @@ def test_an_unreadable_cell_does_not_drop_a_lamport_clock(judge):
     assert judge(rows) == "violated"
 
 
-@pytest.mark.parametrize("name", namings("process_id", "procId", "site_name"))
+@pytest.mark.parametrize("name", ["process_id", "procId", "site_name"])
 def test_the_id_of_a_process_wins_over_its_peer(judge, name):
     rows = with_lamport()
     peers = [rows[k ^ 1]["node"] for k in range(len(rows))]
@@ -173,9 +167,7 @@ def test_a_lamport_clock_beside_a_lock_is_checked(judge):
     assert judge(rows) == "violated"
 
 
-@pytest.mark.parametrize(
-    "calls", namings("GenerateTicket Idle", "put get", "acquire_lock release_lock")
-)
+@pytest.mark.parametrize("calls", ["GenerateTicket Idle", "put get", "acquire_lock release_lock"])
 def test_a_row_with_a_vector_clock_is_an_event_whatever_its_kind(judge, calls):
     rows = []
     for k, (row, send) in enumerate(exchange(6)):
@@ -200,7 +192,7 @@ def test_a_row_with_a_vector_clock_is_an_event_whatever_its_kind(judge, calls):
 
 @pytest.mark.parametrize(
     "spelling",
-    namings(
+    [
         "n1={},n2={},n3={}",
         "n1={} n2={} n3={}",
         "a={} b={} c={}",
@@ -208,7 +200,7 @@ def test_a_row_with_a_vector_clock_is_an_event_whatever_its_kind(judge, calls):
         "[(n1,{}),(n2,{}),(n3,{})]",
         "n1: {}, n2: {}, n3: {}",
         "{} / {} / {}",
-    ),
+    ],
 )
 def test_several_numbers_after_one_label_are_no_lamport_time(tmp_path, spelling):
     rows = with_vectors("clock")
@@ -248,8 +240,8 @@ def test_a_placeholder_may_have_the_term_minus_one(judge):
     assert judge(states(log, last=(1, 1, 2))) == "violated"
 
 
-@pytest.mark.parametrize("length", namings("log_len", "last_index", "logSize", "nothing"))
-@pytest.mark.parametrize("name", namings("log", "terms"))
+@pytest.mark.parametrize("length", ["log_len", "last_index", "logSize", "nothing"])
+@pytest.mark.parametrize("name", ["log", "terms"])
 def test_a_log_that_its_row_contradicts_is_unread(judge, name, length):
     def log(terms):
         return {name: terms[-2:], length: len(terms)}
@@ -283,7 +275,7 @@ def steps(first=1, recipient=None, overwrites=False):
     return rows
 
 
-@pytest.mark.parametrize("recipient", namings("to", "dst", "peer"))
+@pytest.mark.parametrize("recipient", ["to", "dst", "peer"])
 def test_an_entry_with_a_recipient_does_not_change_the_own_log(judge, recipient):
     assert judge(steps(recipient=recipient)) == "holds"
     assert judge(steps(recipient=recipient, overwrites=True)) != "holds"
@@ -306,7 +298,7 @@ def test_a_label_that_begins_each_log_may_be_a_restart(judge, label, verdict):
     assert judge(rows, complete=True, check=["raft.commit-index-monotonic"]) == verdict
 
 
-@pytest.mark.parametrize("clock", namings("wall={l} logical={c}", "pt={l} lc={c}", "clock {l}/{c}"))
+@pytest.mark.parametrize("clock", ["wall={l} logical={c}", "pt={l} lc={c}", "clock {l}/{c}"])
 def test_half_of_a_hybrid_clock_in_prose_is_not_accused(tmp_path, clock):
     line = f"{{node}} {{event}} {{msg_id}} {clock}\n"
     log = tmp_path / "run.log"

@@ -57,10 +57,10 @@ def _find_unused_roles(
 ) -> Iterator[Suspicion]:
     """Yields the labels whose rows fill an unused column that does not merely repeat a used one."""
     unused = unused_columns(log, parts)
-    used = [log.cells(path) for path in log.paths if path not in unused]
     for part, path, field in product(parts, unused, (*ROLES, *CLOCKS)):
         if field not in part.columns or not _may_change(part, path, field):
             continue
+        used = [log.cells(other) for other in log.paths if other not in unused]
         has_field = part.columns[field].present[log.sample]
         rows = enumerate(zip(log.cells(path), has_field, strict=True))
         differing = (
