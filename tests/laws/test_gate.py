@@ -34,6 +34,7 @@ TURNS = [f"w{k % 2} lock_{did}" for k in range(4) for did in ("acquired", "relea
         ("vector_clock", ["1 and 0", "2 and 1"]),
         ("channel_state", [[1, 2], [3, 4]]),
         ("replica_state", [["a"], ["a", "b"]]),
+        ("replica_state", [{"cart": "a"}, {"cart": "b"}]),
     ],
 )
 def test_no_pass_while_a_clock_or_a_state_is_unread(container, column, cells):

@@ -11,5 +11,5 @@ There is no accusation:
 4. while the witness's rows have an unused column that is named like one of its roles (`rows.py`);
 5. if the witness has labels that differ, but were given one meaning (`rows.py`).
 
-The rules use only the words that the drafter has. A table that they stop takes one correction.
+A verdict that these rules withhold takes a correction, or a verb for each kind of row.
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from tracekit.inputs.parse.values import Values
@@ -9,6 +10,7 @@ from tracekit.inputs.read.drafts.guesses import has_word, is_named, name_clock
 from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion
 from tracekit.inputs.read.drafts.omissions.evidence import unused_columns
 from tracekit.inputs.read.drafts.parts import Part
+from tracekit.inputs.read.drafts.subjects.meanings import LIST
 from tracekit.inputs.read.mappings.events.column_reader import VALUE_TARGETS
 
 STATES = {
@@ -42,12 +44,14 @@ def question_columns(log: LogColumns, parts: Sequence[Part]) -> Iterator[OpenQue
             question = f"The guess cannot use the column that you gave as `{path}`."
             yield from (OpenQuestion(sort, "kind", question) for sort in ("unsure", "unread"))
         elif len(log.table.column(path).distinct) > 1:
-            yield from _question_unused(log, path, targets)
+            yield from _question_unused(log, path, unused, targets)
     for part in parts:
         yield from _question_roles(part)
 
 
-def _question_unused(log: LogColumns, path: str, targets: set[str]) -> Iterator[OpenQuestion]:
+def _question_unused(
+    log: LogColumns, path: str, unused: Sequence[str], targets: set[str]
+) -> Iterator[OpenQuestion]:
     cells = log.examples(path)
     clock = name_clock(path, cells)
     # A store's clock may be a version, which no check of clocks fits.
@@ -55,10 +59,16 @@ def _question_unused(log: LogColumns, path: str, targets: set[str]) -> Iterator[
     if clock and clock not in targets and not is_store:
         yield OpenQuestion("unread", clock, f"`{path}` is named like a clock, but is not checked.")
 
-    are_collections = all(cell.startswith(("[", "{")) for cell in cells)
+    # An object is a column for each of its members, and none of them may be read.
+    parent = path.rpartition(".")[0]
+    is_object = parent and all(one in unused for one in log.paths if one.startswith(f"{parent}."))
+    are_collections = all(cell.startswith("{") or re.fullmatch(LIST, cell) for cell in cells)
+    if not are_collections and not is_object:
+        return
+    name = path if are_collections else parent
     for field, (what, spec) in STATES.items():
-        if are_collections and field not in targets and has_word(path, spec):
-            yield OpenQuestion("unread", field, f"`{path}` seems to have {what}, but is not read.")
+        if field not in targets and has_word(name, spec):
+            yield OpenQuestion("unread", field, f"`{name}` seems to have {what}, but is not read.")
 
 
 def _question_roles(part: Part) -> Iterator[OpenQuestion]:
