@@ -7,6 +7,8 @@ import pytest
 import tracekit
 from tests.inputs.read.descriptions.support import command
 from tests.laws.containers import CONTAINERS, as_csv, as_json_lines
+from tracekit.analysis.parts.sample import sample_of
+from tracekit.inputs.read.drafts.gate.whole_run import find_read_of_write
 
 pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
 
@@ -53,6 +55,19 @@ def test_no_pass_for_a_store_unless_a_read_returns_what_was_written(read, code):
         {"client": "c2", "op": "get", "key": "x", "value": read, "start_ms": 1, "end_ms": 5},
     ]
     assert tracekit.analyze(as_csv(rows, "run")).exit_code == code
+
+
+def test_the_sample_of_a_large_store_keeps_a_read_of_a_written_value():
+    rows = []
+    for step in range(200):
+        is_seen = step == 77
+        write = {"client": "c1", "op": "put", "key": "x", "value": step}
+        read = {"client": "c2", "op": "get", "key": "x" if is_seen else "y"}
+        read["value"] = step if is_seen else "nil"
+        rows += [write, read]
+    rows = [row | {"start_ms": 10 * k, "end_ms": 10 * k + 5} for k, row in enumerate(rows)]
+    sample = sample_of(tracekit.read_trace(as_csv(rows, "run")), 4)
+    assert len(sample) < 40 and find_read_of_write(sample)
 
 
 def test_no_accusation_through_a_column_that_is_named_for_another_role():

@@ -15,6 +15,7 @@ from tracekit.analysis.parts.linking import is_unlinked
 from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.base.arrays import Bool, Int64, concat, factorize
+from tracekit.base.statements import facts_of
 from tracekit.history.operations import client_rows
 from tracekit.order.precedence import real_time
 from tracekit.trace.columns import Column, matching
@@ -79,6 +80,11 @@ def _examples(trace: Trace) -> Bool:
 
     if (words := trace.get(OUTCOME_WORD)) is not None:
         chosen |= first_of_each(words.filled, np.minimum(words.array, MAX_OUTCOME_WORDS))
+
+    if calls.any() and any(facts_of(phrase).get("unconfirmed") for phrase in trace.inferred):
+        from tracekit.inputs.read.drafts.gate.whole_run import find_read_of_write
+
+        chosen[find_read_of_write(trace)] = True  # A guessed store cannot pass without one.
 
     if is_unlinked(trace):
         for names in filter(None, map(trace.get, NAMES)):

@@ -12,11 +12,15 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import combine_codes, unique
+from tracekit.base.arrays import combine_codes, concat, isin, unique
 from tracekit.inputs.parse.values import Values
+from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+
+FIRST_ROWS = 10_000
+"""Most stores read a written value this early, which spares a search of the rest."""
 
 
 def doubt_choices(run: Trace) -> Trace:
@@ -62,17 +66,8 @@ def _unread_writes(run: Trace) -> Alternative | None:
     f = run.get("f")
     if f is None or not {"replica.value", "replica.digest", "txn"}.isdisjoint(run.columns):
         return None
-    calls = Values.of_column(f, len(run))
-    if not {"read", "write", "delete"}.issuperset(calls.labels):
-        return None
-    values = Values.of_column(run.get("value"), len(run))
-    # The checks decide whether 2.50 is 2.5. Here it is enough that it may be.
-    plain = pc.replace_substring_regex(values.distinct.cast(pa.string()), r'(\.\d*?)0+\b|"', r"\1")
-    values = Values(values.codes, pc.utf8_rtrim(plain, "."))
-    is_write = calls.among(["write"])
-    written = values.only(is_write).distinct
-    returned = values.only(run.is_kind(Kind.OK) & ~is_write).distinct
-    if pc.is_in(returned, written).true_count:
+    is_store = {"read", "write", "delete"}.issuperset(Values.of_column(f, len(run)).labels)
+    if not is_store or find_read_of_write(run):
         return None
     return Alternative(
         "these are not the calls of a store, or not their values",
@@ -80,6 +75,26 @@ def _unread_writes(run: Trace) -> Alternative | None:
         "correct `f` and the values",
         fields=("f",),
     )
+
+
+def find_read_of_write(run: Trace) -> list[int]:
+    """Returns the rows of one read that returns a written value, and of that write, if any."""
+    return _search_values(run.select(slice(FIRST_ROWS))) or _search_values(run)
+
+
+def _search_values(run: Trace) -> list[int]:
+    values = Values.of_column(run.get("value"), len(run)).without_unused()
+    # The checks decide whether 2.50 is 2.5. Here it is enough that it may be.
+    plain = pc.replace_substring_regex(values.distinct.cast(pa.string()), r'(\.\d*?)0+\b|"', r"\1")
+    spellings = numbers_of(pc.utf8_rtrim(plain, ".").dictionary_encode().indices.fill_null(-1))
+    codes = concat(spellings, -1)[values.codes]
+
+    is_write = Values.of_column(run.get("f"), len(run)).among(["write"]) & values.present
+    is_read = run.is_kind(Kind.OK) & ~is_write & values.present
+    reads = np.flatnonzero(is_read & isin(codes, codes[is_write]))
+    if not len(reads):
+        return []
+    return [int(reads[0]), int((is_write & (codes == codes[reads[0]])).argmax())]
 
 
 def _other_subject(run: Trace) -> Alternative | None:
