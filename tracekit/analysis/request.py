@@ -15,6 +15,9 @@ from tracekit.base.immutable import amend, immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.consistency import ladder
+from tracekit.checks.consistency.convergence.eventual import NAME as EVENTUAL
+from tracekit.checks.consistency.convergence.eventual import must_converge
+from tracekit.checks.consistency.convergence.final_reads import SETTLE
 from tracekit.checks.durability.checks import NAME as DURABILITY
 from tracekit.checks.isolation.checks import default_level, on_request
 from tracekit.checks.rules.check import Check
@@ -116,7 +119,7 @@ class Request:
 
     def _may_run(self, candidate: Check, execution: Execution) -> bool:
         if candidate.superseded(execution):
-            return candidate.name in self.named or execution.trace.run.is_claimed(candidate.name)
+            return candidate.name in self.asked or execution.trace.run.is_claimed(candidate.name)
         if candidate.on_request:
             return self.everything or self.requires(candidate, execution)
         return candidate.asked is None or candidate.asked(execution.options)
@@ -128,10 +131,12 @@ class Request:
         required = {
             name for name, candidate in applicable.items() if self.requires(candidate, execution)
         }
+        # Replicas may agree on a state that lacks updates, and a pass should say so.
+        wanted = required | {DURABILITY} if EVENTUAL in required else required
         return {
             n: c
             for n, c in applicable.items()
-            if self.everything or n in required or not self.asked or self.waives(c, execution)
+            if self.everything or n in wanted or not self.asked or self.waives(c, execution)
         }, required
 
     def waives(self, candidate: Check, execution: Execution) -> bool:
@@ -190,6 +195,8 @@ class Request:
             return False
         run = execution.trace.run
         if run.is_claimed(candidate.name):
+            return True
+        if candidate.name == EVENTUAL and must_converge(execution):
             return True
         if run.claims is not None and not _keeps_default(run.claims, candidate.name):
             return False
@@ -276,6 +283,26 @@ def note_waived(
         remark += ", but it holds"
     by_name[DURABILITY] = amend(result, remark=remark, remarkable=True)
     return list(by_name.values())
+
+
+def note_lost_updates(results: Sequence[CheckResult], run: Run) -> Sequence[CheckResult]:
+    """Says so if the replicas converge, but on a state that lacks acknowledged updates."""
+    by_name = {result.check: result for result in results}
+    result = by_name.get(DURABILITY)
+    has_converged = EVENTUAL in by_name and by_name[EVENTUAL].verdict is Verdict.HOLDS
+    if result is None or result.required or result.remark or not has_converged:
+        return results
+    if result.violations:
+        finding = f"are wrong. {result.violations[0].summary}"
+        step = f"--check {DURABILITY} makes that a violation"
+    elif result.suspected:
+        finding = f"may be wrong. {result.suspected[0].summary}"
+        step = f"To find out, add --check {DURABILITY}"
+        step += "" if SETTLE in run.bounds else " and --settle"
+    else:
+        return results
+    remark = f"the replicas agree, but they {finding} {step}"
+    return list((by_name | {DURABILITY: amend(result, remark=remark, remarkable=True)}).values())
 
 
 def note_unclaimed(

@@ -11,7 +11,13 @@ from dataclasses import replace
 
 from tracekit.analysis.blame.ranking import assign_blame
 from tracekit.analysis.progress.check import with_progress
-from tracekit.analysis.request import Request, note_unclaimed, note_waived, require_examined
+from tracekit.analysis.request import (
+    Request,
+    note_lost_updates,
+    note_unclaimed,
+    note_waived,
+    require_examined,
+)
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.verdicts.doubts import OPEN_FAMILIES
 from tracekit.analysis.verdicts.strength import count_operations
@@ -142,6 +148,7 @@ def conclude(
         results = require_shown(results, execution)
     results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
     results = note_waived(request, results, execution)
+    results = note_lost_updates(results, execution.trace.run)
     declared = execution.trace.run.broken_assumptions
     results = assign_blame(results, execution, declared, request.expected_by_name)
     if execution.trace.run.is_described and "raft" in execution.topics:

@@ -61,6 +61,8 @@ mapping."""
 
 SUBJECTS = "subjects"
 """The fact of an open question that concerns only the checks of some subjects."""
+IN_TURN = "calls in turn"
+"""Among those subjects, this says that the question is whether a process makes one call at a time."""
 STORED_SUBJECTS = "tracekit.subjects"
 """The key of the stored entry that has those subjects, by question."""
 

@@ -21,6 +21,7 @@ from tracekit.trace.provenance.guesses import (
     Alternative,
     Guess,
 )
+from tracekit.trace.run import IN_TURN
 from tracekit.trace.trace import Trace
 
 Judge = Callable[[Execution, Collection[str] | None], Sequence[CheckResult]]
@@ -175,6 +176,8 @@ def concerns(check: str, subjects: Collection[str], trace: Trace) -> bool:
     """Whether a doubt about some fields, domains or checks may change a check's verdict."""
     if ONE_CHECK + check in subjects:
         return True
+    if IN_TURN in subjects and check == "consistency.eventual":
+        return False
     if trace.run.is_described:  # A draft's doubt may also mean that such events are missing.
         subjects = [name for name in subjects if check not in IGNORING_VALUES.get(name, ())]
     return reads(check, subjects)

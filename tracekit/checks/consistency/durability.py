@@ -3,9 +3,9 @@
 It does not matter how late it arrives.
 
 Jepsen's workloads set-full, broadcast, g-set and g-counter promise this. Only final reads are
-judged: those that the recording marks as final, or else the one that began last. The workload
-total-queue promises the same of a queue that is drained. `tracekit.checks.durability` registers the
-check, and judges other objects.
+judged: those that are marked or follow the settling time, or else the one that began last. The
+workload total-queue promises the same of a queue that is drained. `tracekit.checks.durability`
+registers the check, and judges other objects.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, union, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
+from tracekit.checks.consistency.convergence.final_reads import find_final, has_marks
 from tracekit.checks.consistency.examined import why_no_real_time, why_no_response
 from tracekit.checks.consistency.findings import Broken, broken_by
 from tracekit.checks.consistency.history import GIVE_SKEW, either, history_of
@@ -31,10 +32,10 @@ from tracekit.execution import Budget, Execution, Options
 from tracekit.history.models import ABSENT, UNANSWERED, why_none
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.results import CheckResult
-from tracekit.trace.columns import Column
 
-FINAL = "final?"
-"""The field that marks reads made after everything should have arrived."""
+JEPSEN_FINAL = "final?"
+"""With this mark on its reads, a set or counter only has to converge."""
+MODELS = ("set", "counter")
 
 MAX_SUMS = 100_000
 """If a counter has more possible sums than this, any number between the smallest and the largest is
@@ -53,11 +54,11 @@ def converging(execution: Execution) -> bool:
     if execution.workload:
         return execution.workload.promises == "consistency.durability"
     f = execution.trace.get("f")
-    final = execution.trace.get(FINAL)
+    final = execution.trace.get(JEPSEN_FINAL)
     if final is None and (f is None or f.texts is None or "broadcast" not in f.texts.to_pylist()):
         return False
     choice = execution.derive(history_of).choice
-    return choice is not None and choice.model.name in ("set", "counter")
+    return choice is not None and choice.model.name in MODELS
 
 
 def judge_converging(execution: Execution, options: Options) -> CheckResult:
@@ -75,9 +76,7 @@ def judge_converging(execution: Execution, options: Options) -> CheckResult:
     if history.model.name == "bag":
         broken, result = _drains(subhistories)
     else:
-        broken, result = _final_reads(
-            subhistories, execution.trace.get(FINAL), Budget(options.budget_s)
-        )
+        broken, result = _final_reads(subhistories, Budget(options.budget_s))
     if not broken and not result.reasons and (why_vacuous := _why_vacuous(subhistories)):
         result = replace(result, reasons=(why_vacuous,))
     budget = Budget(options.budget_s)
@@ -107,18 +106,23 @@ def _why_vacuous(subhistories: Subhistories) -> Statement | None:
     )
 
 
-def _final_reads(
-    subhistories: Subhistories, final: Column | None, budget: Budget
-) -> tuple[list[Broken], CheckResult]:
+def _final_reads(subhistories: Subhistories, budget: Budget) -> tuple[list[Broken], CheckResult]:
     """Judges the final reads of sets or counters. Returns the violations apart from the result."""
     history = subhistories.history
+    execution = history.execution
+    is_marked = has_marks(execution.trace)
+    trusts_last_read = not is_marked and converging(execution)
     broken: list[Broken] = []
+    unread = []
     compared = 0
     skipped = 0
     depends_on_clocks = False
-    for _, subhistory in each_key(subhistories):
-        reads = _select_final_reads(subhistory, final)
+    for key, subhistory in each_key(subhistories):
+        reads = _select_final_reads(subhistory, is_marked, trusts_last_read)
         if not len(reads):
+            is_update = ~_are(subhistory, "read") & ~_are(subhistory, "contains")
+            if (is_update & (subhistory.actions.end != NEVER)).any():
+                unread.append(key)
             continue
         judge: _Counter | _Set
         if history.model.name == "counter":
@@ -147,6 +151,9 @@ def _final_reads(
     elif not compared:
         why = "no final read succeeded; read once more after all updates have propagated"
         reasons.append(Statement(Why.NOT_SETTLED, why))
+    elif unread:
+        why = f"no final read of {subhistories.listed(unread)} succeeded"
+        reasons.append(Statement(Why.NOT_SETTLED, why))
     if depends_on_clocks:
         why = (
             "a final read may have started before the update that it misses "
@@ -155,7 +162,9 @@ def _final_reads(
         reasons.append(Statement(Why.CLOCKS_DIFFER, why))
         tried.append(GIVE_SKEW)
 
-    which = "the read that started last" if final is None else "those that are marked final"
+    which = "those that are marked final" if is_marked else "those after the settling time"
+    if trusts_last_read and not execution.derive(find_final).any():
+        which = "the read that started last"
     return broken, CheckResult(
         examined={"final reads": compared} if compared else {},
         reasons=tuple(reasons),
@@ -164,14 +173,22 @@ def _final_reads(
     )
 
 
-def _select_final_reads(subhistory: Subhistories, final: Column | None) -> Int64:
-    """Returns the reads that are marked final or, without marks, the one that started last."""
+def _select_final_reads(subhistory: Subhistories, is_marked: bool, trusts_last_read: bool) -> Int64:
+    """Returns the marked reads, or else the last settled read of each value.
+
+    trusts_last_read: whether the read that started last is final if no other is.
+    """
     actions = subhistory.actions
-    reads = np.flatnonzero(_are(subhistory, "read") & (subhistory.calls.answered != UNANSWERED))
-    if final is None:
-        return reads[order_by(actions.start[reads])][-1:]
-    completions = subhistory.history.operations.completion[actions.operation[reads]]
-    return reads[final.filled[completions]]
+    results = subhistory.calls.answered
+    reads = np.flatnonzero(_are(subhistory, "read") & (results != UNANSWERED))
+    is_final = subhistory.history.execution.derive(find_final)[actions.operation]
+    if is_marked:
+        return reads[is_final[reads]]
+    newest_first = reads[order_by(actions.start[reads])[::-1]]
+    settled = newest_first[is_final[newest_first]]
+    if trusts_last_read and not len(settled):
+        return newest_first[:1]
+    return np.sort(settled[np.unique(results[settled], return_index=True)[1]])
 
 
 def _are(subhistories: Subhistories, name: str) -> Bool:

@@ -13,15 +13,14 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, union
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
+from tracekit.checks.consistency.convergence.final_reads import find_final
 from tracekit.checks.consistency.history import History, history_of, transactional
-from tracekit.checks.durability.marks import FINAL
 from tracekit.checks.isolation.dictionary import NIL, Dictionary
 from tracekit.checks.isolation.transactions import F, Transactions
 from tracekit.checks.rules.facts import Facts
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
 from tracekit.history.models import ABSENT, ANY, UNANSWERED, Values
-from tracekit.history.operations import Outcome
 
 
 class Sort(Enum):
@@ -69,22 +68,12 @@ class Objects:
 
 def collect_objects(execution: Execution) -> tuple[list[Objects], list[Statement]]:
     """Returns the objects of each sort, and the reasons why some operations are left out."""
-    is_final = _find_final(execution)
+    is_final = execution.derive(find_final)
     if transactional(execution):
         return _from_transactions(Transactions(execution), is_final)
     history = execution.derive(history_of)
     collect = _from_assignments if history.actions.calls is None else _from_calls
     return [collect(history, is_final[history.actions.operation])], _why_unreadable(history)
-
-
-def _find_final(execution: Execution) -> Bool:
-    operations = execution.operations
-    column = execution.trace.get(FINAL)
-    if column is None:
-        return np.zeros(len(operations), np.bool_)
-    is_marked = column.filled & column.array.astype(np.bool_)
-    is_final: Bool = is_marked[operations.completion] & (operations.outcome == Outcome.OK)
-    return is_final
 
 
 def _why_unreadable(history: History) -> list[Statement]:

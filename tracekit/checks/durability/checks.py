@@ -1,6 +1,6 @@
-"""Registers `consistency.durability`.
+"""Registers `consistency.durability`, and chooses the code that judges a run.
 
-The code in `verdict` is imported only if final reads are marked.
+That code is imported only if it is needed.
 """
 
 from __future__ import annotations
@@ -9,10 +9,12 @@ from functools import partial
 
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.client_check import judge_clients
-from tracekit.checks.consistency.durability import FINAL, converging, judge_converging
-from tracekit.checks.consistency.history import transactional
-from tracekit.checks.consistency.missing_starts import judge_with_any_starts
-from tracekit.checks.durability.marks import is_read_back
+from tracekit.checks.consistency.convergence.eventual import UPDATES, has_states, list_calls
+from tracekit.checks.consistency.convergence.final_reads import find_final, has_marks, with_clock
+from tracekit.checks.consistency.durability import MODELS, converging, judge_converging
+from tracekit.checks.consistency.history import history_of, transactional
+from tracekit.checks.consistency.missing_starts import judge_with_any_starts, with_starts
+from tracekit.checks.durability.marks import FINAL, has_final_reads, is_read_back
 from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
@@ -21,28 +23,82 @@ NAME = "consistency.durability"
 
 
 def _applies(execution: Execution) -> bool:
-    return is_read_back(execution) or (not transactional(execution) and converging(execution))
+    if is_read_back(execution) or _is_promised(execution):
+        return True
+    return _has_updates(execution) and (has_final_reads(execution) or _has_values(execution))
+
+
+def _is_promised(execution: Execution) -> bool:
+    """Whether the recording was made to test this. A settling time alone does not say so."""
+    if has_marks(execution.trace, [FINAL]) and is_read_back(execution):
+        return True
+    return not transactional(execution) and converging(execution)
+
+
+def _has_updates(execution: Execution) -> bool:
+    """Whether clients update a counter, set or list."""
+    return not list_calls(execution).isdisjoint(UPDATES) and not transactional(execution)
+
+
+def _has_values(execution: Execution) -> bool:
+    trace = execution.trace
+    return trace.outline is None and "replica.value" in trace and has_states(execution)
+
+
+def _is_needless(execution: Execution) -> bool:
+    """Among registers that are given time to settle, the last writer may win silently."""
+    return not (has_marks(execution.trace) or _has_updates(execution) or _is_promised(execution))
 
 
 def _why_not(execution: Execution) -> str:
     if not len(execution.operations) or is_read_back(execution):
         return ""
     return (
-        f"it needs reads that are marked {FINAL} on a set or a counter, "
-        "or --model set-full or --model total-queue"
+        f"it needs --settle, reads that are marked {FINAL} or final?, "
+        "--model set-full or --model total-queue"
     )
 
 
-@check(NAME, applies=_applies, why_not=_why_not)
+@check(
+    NAME,
+    applies=_applies,
+    measured=True,
+    declared=_is_promised,
+    why_not=_why_not,
+    superseded=_is_needless,
+)
 def durability(execution: Execution, options: Options) -> CheckResult:
     """Every acknowledged update is present in the final reads."""
     columns = () if transactional(execution) else ("f", "value")
     if unusable := [why for why in map(execution.unusable, columns) if why]:
         return CheckResult(reasons=tuple(Statement(Why.FIELD_MISSING, why) for why in unusable))
+    if not has_marks(execution.trace) and not _is_promised(execution):
+        timed = with_clock(execution)
+        if isinstance(timed, CheckResult):
+            return timed
+        execution = timed
+
+    if _needs_totals(execution):
+        from tracekit.checks.durability.totals import judge_totals
+
+        return judge_with_any_starts(judge_totals, execution, options)
     if not is_read_back(execution):
         return judge_clients(
             NAME, partial(judge_with_any_starts, judge_converging), execution, options
         )
     from tracekit.checks.durability.verdict import judge_writes
 
-    return judge_writes(execution, options)
+    if has_marks(execution.trace):
+        return judge_writes(execution, options)
+    return judge_with_any_starts(judge_writes, execution, options)
+
+
+def _needs_totals(execution: Execution) -> bool:
+    """Whether the final values are only in states, or no model covers all objects."""
+    if _is_promised(execution) or not _has_updates(execution):
+        return False
+    is_final = with_starts(execution, longest=False).derive(find_final)
+    if _has_values(execution) and not is_final.any():
+        return True
+    choice = execution.derive(history_of).choice
+    return not is_read_back(execution) and (choice is None or choice.model.name not in MODELS)

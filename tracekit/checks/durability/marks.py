@@ -1,7 +1,8 @@
-"""Recognizes the histories in which final reads can show that a write was lost."""
+"""Recognizes the histories in which final reads or last states can show that a write was lost."""
 
 from __future__ import annotations
 
+from tracekit.checks.consistency.convergence.final_reads import SETTLE, has_marks
 from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.execution import Execution
 
@@ -9,14 +10,20 @@ FINAL = "history.final"
 MODELS = ("log", "queue", "register", "cas-register")
 
 
-def is_read_back(execution: Execution) -> bool:
-    """Whether the run marks final reads of lists, registers or queues.
+def has_final_reads(execution: Execution) -> bool:
+    """Whether the run marks its final reads, or has a settling time that tells them apart.
 
     All parts of a large run agree on that.
     """
-    run = execution.trace.whole
-    if FINAL not in run or not run.columns[FINAL].filled.any():
+    trace = execution.trace
+    return has_marks(trace) or (SETTLE in trace.run.bounds and not transactional(execution))
+
+
+def is_read_back(execution: Execution) -> bool:
+    """Whether the run has final reads of lists, registers or queues."""
+    if not has_final_reads(execution):
         return False
+    run = execution.trace.whole
     if transactional(execution):
         return True
     choice = execution.derive(history_of).choice

@@ -10,22 +10,24 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration
 from tracekit.checks.consistency.client_check import judge_clients
 from tracekit.checks.consistency.convergence.final_reads import (
     DECLARE_SETTLE,
+    SET_CALLS,
     SETTLE,
     FinalReads,
     count_replicas,
-    explain_missing_times,
     final_reads,
     measure_wait,
+    name_servers,
+    with_clock,
     without_disturbed,
 )
 from tracekit.checks.consistency.convergence.picture import final_values
-from tracekit.checks.consistency.history import BEFORE, transactional
-from tracekit.checks.consistency.missing_starts import judge_with_any_starts
+from tracekit.checks.consistency.history import BEFORE, History, history_of, transactional
+from tracekit.checks.consistency.missing_starts import judge_with_any_starts, with_starts
 from tracekit.checks.consistency.session_history import (
     MAX_LISTED,
     SessionHistory,
@@ -34,46 +36,74 @@ from tracekit.checks.consistency.session_history import (
     why_not,
 )
 from tracekit.checks.consistency.staleness.measure import staleness_of
-from tracekit.checks.rules.check import check
+from tracekit.checks.rules.check import CheckFunction, check
 from tracekit.execution import Execution, Options
+from tracekit.history.models.objects import COUNTING
 from tracekit.history.operations import NEVER
-from tracekit.history.sessions import READS, UNWRITTEN
+from tracekit.history.sessions import MEMORIES, READS, UNWRITTEN
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
-from tracekit.order.precedence.reordering import without_index
-from tracekit.results import CheckResult, Violation
+from tracekit.results import CheckResult, Verdict, Violation
+from tracekit.trace.run import IN_TURN, SUBJECTS
 
 NAME = "consistency.eventual"
 MAX_SHOWN = 5
 """The number of values and replicas that a sentence names."""
+OBJECTS = ("counter", "set", "log")
+UPDATES = frozenset({*SET_CALLS, *COUNTING, "append", "insert", "remove"})
+"""The models and the calls of counters, sets and lists."""
+READ_EVERYWHERE = "read every key from every replica, after the settling time"
 
 
-def _writes_occur(execution: Execution) -> bool:
+def _writes_registers(execution: Execution) -> bool:
     """Whether clients called anything but reads. Without writes there is nothing to agree on."""
-    f = execution.trace.get("f")
-    return (
-        applies(execution)
-        and f is not None
-        and f.texts is not None
-        and not set(f.texts.to_pylist()) <= READS
-    )
+    return applies(execution) and not list_calls(execution) <= READS
+
+
+def _updates_objects(execution: Execution) -> bool:
+    """Whether clients update and read counters, sets or lists."""
+    calls = list_calls(execution)
+    if calls.isdisjoint(READS) or calls.isdisjoint(UPDATES):
+        return False
+    choice = execution.derive(history_of).choice
+    return choice is None or choice.model.name in (*OBJECTS, *MEMORIES)
+
+
+def list_calls(execution: Execution) -> set[str]:
+    """Returns the names of the run's calls, without pairing their rows."""
+    f = execution.trace.whole.get("f")
+    return set() if f is None or f.texts is None else set(f.texts.to_pylist())
 
 
 def _why_not(execution: Execution) -> str:
     if applies(execution):
         return "the clients only read, so there is nothing to converge on"
+    if len(execution.operations) and list_calls(execution).isdisjoint(READS):
+        return "no client reads, and no replica records its state"
     return why_not(execution)
 
 
 def _has_reads(execution: Execution) -> bool:
-    return not transactional(execution) and _writes_occur(execution)
+    if transactional(execution):
+        return False
+    return _writes_registers(execution) or _updates_objects(execution)
 
 
-def _has_states(execution: Execution) -> bool:
-    """Whether replicas record states to compare. Digests count only where no client reads."""
+def has_states(execution: Execution) -> bool:
+    """Whether replicas record states to compare.
+
+    Where clients read, digests count only if a settling time is declared.
+    """
     trace = execution.trace.whole
     if "replica.state" not in trace.names or not trace.named("replica.state").any():
         return False
-    return "replica.digest" not in trace or not _has_reads(execution)
+    if "replica.digest" not in trace or SETTLE in trace.run.bounds:
+        return True
+    return transactional(execution) or not _writes_registers(execution)
+
+
+def must_converge(execution: Execution) -> bool:
+    """Whether the run says how soon its replicas agree, and has their states to show it."""
+    return SETTLE in execution.trace.run.bounds and has_states(execution)
 
 
 def _has_only_values(execution: Execution) -> bool:
@@ -83,45 +113,79 @@ def _has_only_values(execution: Execution) -> bool:
     return trace.names <= {"replica.state", "replica.reset"} and not has_other_evidence
 
 
+def _is_needless(execution: Execution) -> bool:
+    """Without a settling time, the reads of counters, sets and lists decide nothing."""
+    if SETTLE in execution.trace.run.bounds or list_calls(execution).isdisjoint(UPDATES):
+        return False
+    return not has_states(execution) and not _writes_registers(execution)
+
+
 @check(
     NAME,
-    applies=lambda execution: _has_reads(execution) or _has_states(execution),
+    applies=lambda execution: _has_reads(execution) or has_states(execution),
     measured=True,
     declared=_has_only_values,
     why_not=_why_not,
+    superseded=_is_needless,
 )
 def eventual(execution: Execution, options: Options) -> CheckResult:
     """Once writes stop, all replicas eventually return the same value."""
-    if not _has_states(execution):
+    if not has_states(execution):
         return _judge_clients(execution, options)
     from tracekit.checks.consistency.convergence.states.last_states import judge_last_states
 
     by_reads = _judge_clients(execution, options) if _has_reads(execution) else CheckResult()
     reads_differ = bool(by_reads.facts.get("keys_that_differ"))
     by_states = judge_last_states(execution, reads_differ=reads_differ)
-    if by_states.violations_total:
+    # Reads show values, which say more than digests do.
+    prefers_reads = "replica.digest" in execution.trace.whole and _has_reads(execution)
+    if by_states.violations_total and not (prefers_reads and by_reads.violations_total):
         return by_states
-    return by_reads if by_reads.violations_total or by_reads.suspected else by_states
+    if by_reads.violations_total or by_reads.suspected:
+        return by_reads
+    return by_reads if prefers_reads and by_reads.verdict is Verdict.HOLDS else by_states
 
 
 def _judge_clients(execution: Execution, options: Options) -> CheckResult:
     unusable = filter(None, map(execution.unusable, ("f", "value")))
     if reasons := tuple(Statement(Why.FIELD_MISSING, why) for why in unusable):
         return CheckResult(reasons=reasons)
-    run = execution.trace.run
-    if SETTLE in run.bounds and execution.operations.real_time.column not in PHYSICAL_CLOCKS:
-        unmeasurable = explain_missing_times(execution)
-        if unmeasurable is not None:
-            return unmeasurable
-        # Lines and counters order the calls, but only times can measure a wait.
-        execution = Execution(without_index(execution.trace), execution.options)
-    if run.quiescent or SETTLE in run.bounds:
+    timed = with_clock(execution)
+    if isinstance(timed, CheckResult):
+        return timed
+    run = timed.trace.run
+    if not (run.quiescent or SETTLE in run.bounds):
+        judge: CheckFunction = _judge_final_reads
+    elif _are_logged_by_replicas(timed):
+        judge = _judge_as_instants
+    else:
         judge = partial(judge_with_any_starts, _judge_final_reads)
-        return judge_clients(NAME, judge, execution, options)
-    return judge_clients(NAME, _judge_final_reads, execution, options)
+    return judge_clients(NAME, judge, timed, options)
+
+
+def _are_logged_by_replicas(execution: Execution) -> bool:
+    """Whether the calls have no starts, and a draft found that no client has logged them."""
+    subjects = (facts_of(question).get(SUBJECTS, ()) for question in execution.trace.run.unsure)
+    return "replica.server" not in execution.trace and any(IN_TURN in own for own in subjects)
+
+
+def _judge_as_instants(execution: Execution, options: Options) -> CheckResult:
+    """A replica's own line says what it held at that time, however long the client had waited."""
+    result = _judge_final_reads(with_starts(execution, longest=False), options)
+    instants = Statement(Assumed.SESSIONS, "each replica logs a call when it serves it (assumed)")
+    return replace(result, rests_on=(*result.rests_on, instants))
+
+
+def _read_as_registers(execution: Execution) -> Execution:
+    """Final reads only have to agree, so a counter, set or list can pass for a register."""
+    history = execution.derive(history_of)
+    if history.model.make is None:
+        return execution
+    return execution.assuming(history_of, lambda copy: History(copy, None, history.undeclared))
 
 
 def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
+    execution = _read_as_registers(execution)
     history = execution.derive(session_history)
     run = execution.trace.run
     real_time = execution.operations.real_time
@@ -144,15 +208,20 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
 
     is_declared = run.quiescent or settle is not None
     if is_declared:
+        from tracekit.checks.consistency.convergence.members import SAY_IF_GONE, why_unheard
+
         violated = conclusive.disagreeing()
+        unheard = [] if differing else why_unheard(history, final)
         reasons = [
             *_why_unclear(history, final),
-            *_why_too_few_reads(history, final),
+            *(unheard or _why_too_few_reads(history, final)),
             *_why_still_writing(history, differing, violated),
             *_why_only_disturbed(history, final.replica_counts() < heard),
         ]
+        tried: tuple[str, ...] = (READ_EVERYWHERE, SAY_IF_GONE) if unheard else ()
     else:
         violated = []
+        tried = (DECLARE_SETTLE,)
         reasons = [_why_not_quiescent(history, final, differing)]
 
     rests_on = [history.choice.text] if history.choice else []
@@ -170,7 +239,7 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
         violations=tuple(violations),
         violations_total=len(violated),
         reasons=tuple(reasons),
-        tried=() if is_declared else (DECLARE_SETTLE,),
+        tried=tried,
         method="final reads by key and replica",
         rests_on=tuple(rests_on),
         facts={
@@ -274,8 +343,8 @@ def _quiescence_assumption(settle: int | None) -> Statement:
 
 
 def _replica_assumption(execution: Execution) -> Statement:
-    if "replica.server" in execution.trace:
-        return Statement(Assumed.SESSIONS, "replicas: as recorded (replica.server)")
+    if (column := name_servers(execution.trace)) in execution.trace:
+        return Statement(Assumed.SESSIONS, f"replicas: as recorded ({column})")
     return Statement(Assumed.SESSIONS, "each client is assumed to use its own replica")
 
 
@@ -376,9 +445,13 @@ def _group_by_value(history: SessionHistory, final: FinalReads, rows: Int64) -> 
 
 
 def _list_values(outcomes: list[_Outcome]) -> str:
+    from tracekit.checks.consistency.convergence.states.differences import show_where_different
+
+    shown = outcomes[:MAX_SHOWN]
+    texts = show_where_different([outcome.text for outcome in shown])
     return ", ".join(
-        f"{outcome.text} ({', '.join(outcome.replicas[:MAX_SHOWN])})"
-        for outcome in outcomes[:MAX_SHOWN]
+        f"{text} ({', '.join(outcome.replicas[:MAX_SHOWN])})"
+        for text, outcome in zip(texts, shown, strict=True)
     )
 
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int32, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import duration
@@ -17,8 +18,10 @@ from tracekit.history.sessions import READS, UNWRITTEN
 from tracekit.order.faults.episodes import FAULTS, episodes
 from tracekit.order.physical_clocks.shared_clock import compare_clocks
 from tracekit.order.precedence.evidence import measure_precision
-from tracekit.order.precedence.real_time import MINUTE_NS, physical_clock
+from tracekit.order.precedence.real_time import MINUTE_NS, PHYSICAL_CLOCKS, physical_clock
+from tracekit.order.precedence.reordering import without_index
 from tracekit.results import CheckResult
+from tracekit.trace.trace import Trace
 
 GIVE_TIMES = "log a time for every call and fault, as `time_ns` or with {time} in a template"
 DECLARE_IDLE = (
@@ -27,6 +30,9 @@ DECLARE_IDLE = (
 )
 SETTLE = "settle_ns"
 DECLARE_SETTLE = "--settle 5s, or however long the replicas had after the last write"
+MARKS = ("history.final", "final?")
+"""Either field marks a response as that of a final read. The second is Jepsen's."""
+SET_CALLS = ("add", "broadcast")
 
 
 @immutable
@@ -40,8 +46,10 @@ class FinalReads:
     unwritten: shape (r,): whether nobody wrote that value to the key.
     rest: shape (r,): whether all writes of all keys had finished.
     names: the names of the replicas.
-    last_write: shape (keys,): the last write operation of each key, or -1.
+    last_write: shape (keys,): the last write operation of each key, or -1. It is one that failed
+        only if all did.
     judged: shape (keys,): keys that were written, and only by operations that can be understood.
+        A key whose writes all failed counts if some read finds a value in it.
     certain: shape (keys,): keys that have lost their initial value, because a write completed and
         none restores it.
     unclear: the operations because of which some key is not judged.
@@ -107,44 +115,42 @@ def final_reads(history: SessionHistory, margin: int) -> FinalReads:
     key_count = len(sessions.names)
     key_of, _ = operations.keys
     is_write, unclear = find_writes(operations)
-    writes = np.flatnonzero(is_write)
-    is_acknowledged = operations.outcome[writes] == Outcome.OK
-    write_end = np.where(is_acknowledged, operations.end[writes], operations.start[writes])
+    has_write = np.bincount(key_of[is_write], minlength=key_count) > 0
+    has_value = np.zeros(key_count, np.bool_)
+    has_value[sessions.key[~isin(sessions.value, sessions.initial)]] = True
 
-    # Find each key's last write, and when it finished.
-    by_end = writes[order_by(key_of[writes], write_end)]
-    last_write = np.full(key_count, -1)
-    last_write[key_of[by_end]] = by_end
-    finished = np.full(key_count, BEGINNING - 1)
-    np.maximum.at(finished, key_of[writes], write_end)
+    # A write that failed may still have left its value at some replica.
+    may_have_leaked = ~are_reads(operations) & (operations.outcome == Outcome.FAIL)
+    may_have_leaked &= (has_value & ~has_write)[key_of]
+    writes = np.flatnonzero(is_write | may_have_leaked)
+    is_acknowledged = operations.outcome[writes] == Outcome.OK
+    last_write, finished = _find_last_writes(operations, writes)
 
     # These keys have certainly lost their initial value.
     has_changed = np.zeros(key_count, np.bool_)
     has_changed[key_of[writes[is_acknowledged]]] = True
+    was_used = has_changed | (np.bincount(sessions.key, minlength=key_count) > 0)
     has_changed[sessions.key[sessions.write & isin(sessions.value, sessions.initial)]] = False
     has_changed[sessions.unclear_keys] = False  # The updates may add up to the initial value.
 
-    is_judged = (last_write >= 0) & (np.bincount(sessions.key, minlength=key_count) > 0)
+    is_judged = (last_write >= 0) & was_used
     is_judged[key_of[unclear]] = False
     has_keyless = None in sessions.names and key_count > 1
     if has_keyless and (key_of[unclear] == sessions.names.index(None)).any():
         is_judged[:] = False  # An operation without a key may affect any key.
 
-    # The margin is subtracted only from times that are known, so that it cannot overflow.
     reads = np.flatnonzero(~sessions.write & is_judged[sessions.key])
-    key = sessions.key[reads].astype(np.int64)
     start = operations.start[sessions.operation[reads]]
-    late = np.flatnonzero((start > finished[key]) & (start != BEGINNING))
-    late = late[start[late] - margin > finished[key[late]]]
-    reads = reads[late]
-    key = key[late]
-    start = start[late]
+    is_late = _start_after(start, finished[sessions.key[reads]], margin)
+    reads = reads[is_late]
+    key = sessions.key[reads].astype(np.int64)
+    start = start[is_late]
 
-    replica, names = _replicas(history, reads)
+    replica, names = find_replicas(history.execution, sessions.operation[reads])
     value = np.where(isin(sessions.value[reads], sessions.initial), 0, sessions.value[reads])
     value = _normalize_sets(history, reads, value)
-    is_unwritten = sessions.source[reads] == UNWRITTEN
-    is_at_rest = start - margin > write_end.max(initial=BEGINNING)
+    is_unwritten = (sessions.source[reads] == UNWRITTEN) & has_write[key]
+    is_at_rest = start - margin > finished.max(initial=BEGINNING)
     order = order_by(key, replica, start, reads)
     return FinalReads(
         entry=reads[order],
@@ -161,24 +167,79 @@ def final_reads(history: SessionHistory, margin: int) -> FinalReads:
     )
 
 
-def without_disturbed(history: SessionHistory, final: FinalReads, margin: int) -> FinalReads:
-    """Where reads disagree, drops those that began during a fault or within `margin` of its end.
+def _find_last_writes(operations: Operations, writes: Int64) -> tuple[Int64, Int64]:
+    """Shape (keys,): the last of these writes to each key, or -1, and when it finished."""
+    key_of, names = operations.keys
+    is_answered = operations.outcome[writes] != Outcome.INFO
+    end = np.where(is_answered, operations.end[writes], operations.start[writes])
+    order = order_by(key_of[writes], end)
+    last_write = np.full(len(names), -1)
+    last_write[key_of[writes[order]]] = writes[order]
+    finished = np.full(len(names), BEGINNING - 1)
+    finished[key_of[writes[order]]] = end[order]
+    return last_write, finished
 
-    The settling time does not run while a partition keeps replicas apart.
-    """
-    trace = history.execution.trace
-    operations = history.operations
-    time = trace.get(operations.real_time.column or "")
-    if time is None:
-        return final
-    rows = np.flatnonzero(trace.is_kind(*FAULTS) & time.filled)
-    start = operations.start[history.sessions.operation[final.entry]]
-    is_disturbed = np.zeros(len(start), np.bool_)
-    for episode in episodes(trace, rows[order_by(time.array[rows])].tolist()):
-        if episode.end is not None:
-            has_begun = start >= time.array[episode.start]
-            is_disturbed |= has_begun & (start - margin <= time.array[episode.end])
+
+def _start_after(start: Int64, finished: Int64, margin: int) -> Bool:
+    """The margin is subtracted only from times that are known, so that it cannot overflow."""
+    is_late: Bool = (start > finished) & (start != BEGINNING)
+    is_late[is_late] = start[is_late] - margin > finished[is_late]
+    return is_late
+
+
+def without_disturbed(history: SessionHistory, final: FinalReads, margin: int) -> FinalReads:
+    """Where reads disagree, drops those that began during a fault or within `margin` of its end."""
+    start = history.operations.start[history.sessions.operation[final.entry]]
+    is_disturbed = _are_disturbed(history.execution, start, margin)
     return final.keep(~(is_disturbed & isin(final.key, final.disagreeing())))
+
+
+def _are_disturbed(execution: Execution, start: Int64, margin: int) -> Bool:
+    """The settling time does not run while a partition keeps replicas apart."""
+    trace = execution.trace
+    is_disturbed = np.zeros(len(start), np.bool_)
+    time = trace.get(execution.operations.real_time.column or "")
+    if time is None:
+        return is_disturbed
+    rows = np.flatnonzero(trace.is_kind(*FAULTS) & time.filled)
+    for episode in episodes(trace, rows[order_by(time.array[rows])].tolist()):
+        has_begun = start >= time.array[episode.start]
+        if episode.end is not None:
+            is_disturbed |= has_begun & (start - margin <= time.array[episode.end])
+        elif episode.state == "partition":
+            is_disturbed |= has_begun
+    return is_disturbed
+
+
+def has_marks(trace: Trace, marks: Sequence[str] = MARKS) -> bool:
+    """Whether the run marks its final reads. All parts of a large run agree on that."""
+    return any(name in trace.whole and trace.whole.columns[name].filled.any() for name in marks)
+
+
+def find_final(execution: Execution) -> Bool:
+    """Which operations are final reads for durability. Use it through `execution.derive`.
+
+    They are those that are marked or, without marks, those that came after the settling time.
+    """
+    trace = execution.trace
+    operations = execution.operations
+    is_answered: Bool = operations.outcome == Outcome.OK
+    if has_marks(trace):
+        is_marked = np.zeros(len(trace), np.bool_)
+        for column in filter(None, map(trace.get, MARKS)):
+            is_false = column.array == (0 if column.texts is None else column.code("false"))
+            is_marked |= column.filled & ~is_false
+        return is_answered & is_marked[operations.completion]
+
+    settle = trace.run.bounds.get(SETTLE)
+    if settle is None or operations.real_time.column not in PHYSICAL_CLOCKS:
+        return np.zeros(len(operations), np.bool_)
+    margin = measure_wait(execution, settle)
+    _, finished = _find_last_writes(operations, np.flatnonzero(find_writes(operations)[0]))
+    is_final = is_answered & are_reads(operations)
+    is_final &= _start_after(operations.start, finished[operations.keys[0]], margin)
+    is_final[is_final] = ~_are_disturbed(execution, operations.start[is_final], margin)
+    return is_final
 
 
 def find_writes(operations: Operations) -> tuple[Bool, Int64]:
@@ -190,9 +251,16 @@ def find_writes(operations: Operations) -> tuple[Bool, Int64]:
     happened = operations.outcome != Outcome.FAIL
     if f is None or f.texts is None:
         return np.zeros(len(operations), np.bool_), np.arange(len(operations))
-    table = np.array([text not in READS for text in f.texts.to_pylist()] + [False], np.bool_)
-    writes: Bool = table[np.where(f.filled, f.array, len(table) - 1)] & happened
+    writes: Bool = f.filled & ~are_reads(operations) & happened
     return writes, np.flatnonzero(operations.doubtful | (happened & ~f.filled))
+
+
+def are_reads(operations: Operations) -> Bool:
+    """Which operations are reads, whatever their outcome."""
+    f = operations.f
+    if f is None or f.texts is None:
+        return np.zeros(len(operations), np.bool_)
+    return f.filled & isin(f.array, [f.code(name) for name in READS])
 
 
 def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int64:
@@ -208,11 +276,11 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     answers = operations.returned
     if f is None or f.texts is None or answers is None or answers.texts is None:
         return value
-    if "add" not in f.texts.to_pylist():
+    if operations.functions.isdisjoint(SET_CALLS):
         return value
     from tracekit.checks.consistency.convergence.printed_values import Value, parse_value
 
-    adds = np.flatnonzero(f.array == f.code("add"))
+    adds = np.flatnonzero(isin(f.array, [f.code(name) for name in SET_CALLS]))
     set_keys = operations.keys[0][adds]
     of_sets = np.flatnonzero(isin(sessions.key[reads], set_keys) & (value > 0))
 
@@ -230,36 +298,51 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     return normalized
 
 
+def name_servers(trace: Trace) -> str:
+    """Returns the column that says who served a call. In a template, ``{server}`` does too."""
+    is_short = trace.run.is_described and "replica.server" not in trace
+    return "server" if is_short else "replica.server"
+
+
 def count_replicas(history: SessionHistory) -> int:
     """The number of replicas that responded, or of clients if replicas are not recorded."""
     trace = history.execution.trace
-    server = trace.get("replica.server")
+    server = trace.get(name_servers(trace))
     if server is not None and server.texts is not None:
         return len(unique(server.array[server.filled]))
     return len(unique(history.operations.process))
 
 
-def _replicas(history: SessionHistory, reads: Int64) -> tuple[Int64, list[str]]:
-    """The replica that served each read, and the replicas' names.
+def find_replicas(execution: Execution, calls: Int32 | Int64) -> tuple[Int64, list[str]]:
+    """The replica that each of some calls went to, and the replicas' names.
 
-    If none is recorded, each client has its own.
+    If none is recorded, each client has its own. Those come first among the names.
     """
-    sessions = history.sessions
-    trace = history.execution.trace
-    replica = sessions.process[sessions.session[reads]].astype(np.int64)
-    names = list(trace.processes)
-    server = trace.get("replica.server")
+    operations = execution.operations
+    replica = operations.process[calls].astype(np.int64)
+    names = list(execution.trace.processes)
+    server = execution.trace.get(name_servers(execution.trace))
     if server is not None and server.texts is not None:
-        rows = history.operations.completion[sessions.operation[reads]]
-        recorded = server.filled[rows]
-        replica = np.where(
-            recorded, len(names) + np.where(recorded, server.array[rows], 0), replica
-        )
+        for rows in (operations.invoke[calls], operations.completion[calls]):
+            is_recorded = (rows >= 0) & server.filled[rows]
+            replica[is_recorded] = len(names) + server.array[rows[is_recorded]].astype(np.int64)
         names += server.texts.to_pylist()
     return replica, names
 
 
-def explain_missing_times(execution: Execution) -> CheckResult | None:
+def with_clock(execution: Execution) -> Execution | CheckResult:
+    """Returns the run in a form that can measure its settling time, or else why there is none."""
+    is_timed = execution.operations.real_time.column in PHYSICAL_CLOCKS
+    if is_timed or SETTLE not in execution.trace.run.bounds:
+        return execution
+    # Lines and counters order the calls, but only times can measure a wait.
+    unmeasurable = _explain_missing_times(execution)
+    if unmeasurable is not None:
+        return unmeasurable
+    return Execution(without_index(execution.trace), execution.options)
+
+
+def _explain_missing_times(execution: Execution) -> CheckResult | None:
     """Returns UNKNOWN if a history that no clock orders has no usable times either, else None."""
     trace = execution.trace
     is_call = client_rows(trace)

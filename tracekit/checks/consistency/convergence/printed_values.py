@@ -7,7 +7,8 @@
 ``Cart{a, b}``, ``adds={a} removes={b}``           a `Phrase`
 =================================================  ==========================
 
-Anything else is a string. Whatever is not known to be unordered keeps its order.
+Anything else is a string, and so is a document: several lines that do not begin with a bracket.
+Whatever is not known to be unordered keeps its order.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ FLAT = rf"^\{{{_MEMBER}(?:,{_MEMBER})+\}}$"
 _UNORDERED_NAME = r"(?:\w*(?:[Ss]et|[Mm]ap)|dict|Counter)"
 _HAS_COLLECTION = re.compile(rf"[\[{{]|^{_UNORDERED_NAME}\(")
 _STARTS_COLLECTION = re.compile(r"(?:map|#)?[\[{]")
+_STARTS_WITH_BRACKET = re.compile(r"\s*(?:map|#)?[\[{(]")
 _TOKEN = re.compile(
     r"""\s*(,|=>|->|[:=]|[\]})])"""
     rf"""|((?:map\[|\#\{{|{_UNORDERED_NAME}\((?!\d+\)\ \{{)|[\[{{(])\s*)"""
@@ -71,13 +73,28 @@ def parse_value(text: str, *, unordered: bool = False) -> Value:
 
     unordered: whether lists are sets. A list inside a list is still a tuple, such as a pair.
     """
-    if not _HAS_COLLECTION.search(text):
+    is_document = "\n" in text.strip() and not _STARTS_WITH_BRACKET.match(text)
+    if is_document or not _HAS_COLLECTION.search(text):
         return text
     try:
         pieces = _read_pieces(iter(_TOKEN.findall(text.strip())), "", unordered, 0)
     except ValueError:
         return text
     return _join(pieces)
+
+
+def parse_result(text: str, *, unordered: bool = False) -> Value:
+    """Parses the argument or result of a call, so that it equals the same member of a state."""
+    is_quoted = len(text) > 1 and text[0] == text[-1] == '"'
+    return _unquote(text) if is_quoted else parse_value(text, unordered=unordered)
+
+
+def as_map(value: Value) -> dict[Value, Value] | None:
+    """Returns the entries of a map, or None for any other value."""
+    if not isinstance(value, frozenset):
+        return None
+    entries = dict(member for member in value if isinstance(member, Entry))
+    return entries if len(entries) == len(value) else None
 
 
 def is_torn(value: Value) -> bool:

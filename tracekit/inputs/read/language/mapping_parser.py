@@ -34,9 +34,9 @@ from tracekit.inputs.read.language.mapping import (
 from tracekit.inputs.read.language.mapping_text import MappingText
 from tracekit.inputs.read.language.message_templates import Template
 from tracekit.inputs.read.language.source_parser import parse_sources, selects_rows
-from tracekit.trace.origins.subjects import CORE_SUBJECTS, NEEDLESS_FOR
+from tracekit.trace.origins.subjects import CALLS, CORE_SUBJECTS, NEEDLESS_FOR
 from tracekit.trace.provenance.guesses import ANY_FIELD
-from tracekit.trace.run import DEFAULTS, Run, about_subjects
+from tracekit.trace.run import DEFAULTS, IN_TURN, Run, about_subjects
 from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.vocabulary.span import SPAN_ID
 
@@ -436,7 +436,9 @@ def _pop_questions(
                 ]
             else:
                 question = f"{title_of(file.path)} ({sort}.{target}): {entry}"
-                if sort == "unsure":
+                if (sort, target) == ("unsure", "process") and _has_only_responses(table):
+                    question = about_subjects(question, (CALLS, IN_TURN))
+                elif sort == "unsure":
                     question = _about_table(question, table)
                 elif target in NEEDLESS_FOR:  # It blocks every pass, unless a check is named.
                     question = about_subjects(question, (ANY_FIELD, target))
@@ -476,6 +478,11 @@ def _require(file: MappingText, table: dict[str, Any], name: str, *required: str
                     "tracekit explain mapping has examples; convert LOG --infer drafts a mapping"
                 ),
             )
+
+
+def _has_only_responses(table: Mapping[str, Any]) -> bool:
+    """Whether a table reads calls, and nothing says when they began."""
+    return CALLS in table and table.keys().isdisjoint(("kind", "start", "duration", "op"))
 
 
 def _about_table(question: str, table: Mapping[str, Any]) -> str:

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
+from os.path import commonprefix
 
 from tracekit.base.words import listed, shorten
-from tracekit.checks.consistency.convergence.printed_values import Entry, Phrase, Value, show
+from tracekit.checks.consistency.convergence.printed_values import Phrase, Value, as_map, show
 
 MAX_NAMED = 3
 """The most members that a clause names."""
 WIDTH = 40
+CONTEXT = 16
+"""The most characters that are shown before the first difference between long strings."""
 IF_SETS = "if these lists are sets, add unordered=true after the verb, or set replica.unordered"
 
 Names = tuple[str, str]
@@ -27,33 +30,45 @@ def describe_difference(first: Value, second: Value, names: Names, key: str = ""
             return describe_difference(*pairs[0], names, key)
     elif _is_collection(first) and _is_collection(second):
         assert isinstance(first, frozenset | tuple) and isinstance(second, frozenset | tuple)
-        if _is_map(first) and _is_map(second):
-            return _describe_maps(dict(first), dict(second), names, key)
+        first_map = as_map(first)
+        second_map = as_map(second)
+        if first_map is not None and second_map is not None:
+            return _describe_maps(first_map, second_map, names, key)
         if clauses := list(_describe_members(first, second, names, key)):
             return ", and ".join(clauses)
         if isinstance(first, tuple) and isinstance(second, tuple):
             return _describe_order(first, second, names, key)
-    values = f"{_brief(first)} at {names[0]}, but {_brief(second)} at {names[1]}"
-    return f"{key or 'the state'} is {values}"
+    return f"{key or 'the state'} is {_name_both(first, second, names)}"
 
 
 def contrast(values: Sequence[Value]) -> list[str]:
     """Writes some values without the members that all of them have: ``{fig: 2, …}``."""
     sets = [value for value in values if isinstance(value, frozenset)]
     if len(sets) < len(values) or len(set(sets)) < 2 or not frozenset.intersection(*sets):
-        return [_brief(value) for value in values]
+        return show_where_different([show(value) for value in values])
     common = frozenset.intersection(*sets)
     members = [[*sorted(map(show, own - common)), "…"] for own in sets]
-    return [shorten("{" + ", ".join(own) + "}", WIDTH) for own in members]
+    return show_where_different(["{" + ", ".join(own) + "}" for own in members])
+
+
+def show_where_different(texts: Sequence[str]) -> list[str]:
+    """Shortens long strings to the part where they first differ: ``…to ship on Friday``."""
+    texts = [text.replace("\n", "\\n") for text in texts]
+    shared = len(commonprefix(texts))  # noqa: RUF071 (these are not paths)
+    if len(set(texts)) > 1 and shared > WIDTH // 2 and max(map(len, texts)) > WIDTH:
+        start = shared - CONTEXT
+        start = texts[0].find(" ", start, shared) + 1 or start
+        texts = [f"…{text[start:]}" for text in texts]
+    return [shorten(text, WIDTH) or '""' for text in texts]
+
+
+def _name_both(first: Value, second: Value, names: Names) -> str:
+    own, other = show_where_different([show(first), show(second)])
+    return f"{own} at {names[0]}, but {other} at {names[1]}"
 
 
 def _is_collection(value: Value) -> bool:
     return type(value) in (frozenset, tuple)
-
-
-def _is_map(members: Collection[Value]) -> bool:
-    keys = {member.key for member in members if isinstance(member, Entry)}
-    return isinstance(members, frozenset) and len(keys) == len(members)
 
 
 def _describe_maps(
@@ -66,7 +81,7 @@ def _describe_maps(
         path = f"{key}.{_brief(own)}" if key else _brief(own)
         clauses.append(describe_difference(first[own], second[own], names, path))
         if others:
-            clauses.append(f"they also differ in {_name_some(others)}")
+            clauses.append(f"they also differ in {name_some(others)}")
     return ", and ".join(clauses)
 
 
@@ -75,21 +90,25 @@ def _describe_members(
 ) -> Iterator[str]:
     """Yields what each replica lacks, or has more often than the other."""
     inside = f" in {key}" if key else ""
+    # Long members often begin alike, so all that set the replicas apart are shortened together.
+    unshared = list(set(first) ^ set(second))
+    texts = dict(zip(unshared, show_where_different([*map(show, unshared)]), strict=True))
     for name, own, other in ((names[0], first, second), (names[1], second, first)):
         if lacking := set(other) - set(own):
-            yield f"{name} lacks {_name_some(lacking)}{inside}"
+            yield f"{name} lacks {name_some([texts[one] for one in lacking])}{inside}"
         if repeated := (Counter(iter(own)) - Counter(iter(other))).keys() & set(other):
-            yield f"{name} has {_name_some(repeated)} more often{inside}"
+            yield f"{name} has {name_some(repeated)} more often{inside}"
 
 
 def _describe_order(first: Sequence[Value], second: Sequence[Value], names: Names, key: str) -> str:
     at = next(at for at, member in enumerate(first) if member != second[at])
     subject = f"the order of {key}" if key else "the order"
-    members = f"{_brief(first[at])} at {names[0]}, but {_brief(second[at])} at {names[1]}"
+    members = _name_both(first[at], second[at], names)
     return f"only {subject} differs: element {at + 1} is {members} ({IF_SETS})"
 
 
-def _name_some(values: Collection[Value]) -> str:
+def name_some(values: Collection[Value]) -> str:
+    """Lists a few values, and counts the others."""
     texts = sorted(map(_brief, values))
     if len(texts) > MAX_NAMED + 1:
         texts[MAX_NAMED:] = [f"{len(texts) - MAX_NAMED:,} more"]

@@ -4,17 +4,20 @@
     n3 applies remove 2 (cart stays []), then add 2 (cart = [2])
 
 At each replica, one update last changed the part that differs: the removal at n1, and the add at
-n3. Those two, as both replicas applied them, are the story, however many updates came between.
+n3. Those two, as both replicas applied them, are the story, however many updates came between. But
+if one replica never got an update, that is the cause, and the order of the others proves nothing.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin
 from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.checks.consistency.convergence.printed_values import Value
 from tracekit.checks.consistency.convergence.states.differences import describe_difference
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
@@ -36,6 +39,7 @@ class Divergence:
     clause: ``k8 is 256 at n1, but 247 at n3``.
     cause: sentences about the last updates, if those are recorded.
     updates, states: the steps that deliver those updates, and the two states in terms of the key.
+    is_missed: whether the cause is an update that one replica never got.
     """
 
     key: str
@@ -43,6 +47,7 @@ class Divergence:
     cause: str
     updates: list[tuple[int, str]]
     states: list[tuple[int, str]]
+    is_missed: bool = False
 
 
 class Divergences:
@@ -76,9 +81,16 @@ class Divergences:
         subject = f"{key} = " if key else ""
         steps = [(at, f"holds {subject}{text}") for at, text in zip(states, texts, strict=True)]
 
+        if replicas.process[first] == replicas.process[second]:
+            return Divergence(key, clause, "", [], steps)
+        for lagging, other in (states, states[::-1]):
+            if missed := self._find_missed(lagging, other, self.key[held[0]]):
+                cause = self._describe_missed(lagging, missed)
+                update = (missed[0], f"applies {self._name(missed[0])}")
+                return Divergence(key, clause, cause, [update], steps, is_missed=True)
+
         histories = [self._list_deliveries(at, self.key[held[0]]) for at in states]
-        is_one_replica = replicas.process[first] == replicas.process[second]
-        if is_one_replica or not any(map(len, histories)):
+        if not any(map(len, histories)):
             return Divergence(key, clause, "", [], steps)
         last = [self._find_last_change(own, values) for own in histories if len(own)]
         shown = [self._find_same_updates(own, last) for own in histories]
@@ -89,6 +101,51 @@ class Divergences:
             for at in some
         ]
         return Divergence(key, clause, cause, updates, steps)
+
+    def _find_missed(self, lagging: int, other: int, key: int) -> list[int]:
+        """Returns the deliveries before the other state whose updates the lagging one lacks."""
+        replicas = self.replicas
+        if not self._logs_every_update[replicas.process[lagging]]:
+            return []
+        deliveries = replicas.deliveries
+        own, theirs = (
+            deliveries[(deliveries.incarnation == replicas.incarnation[at]) & (deliveries.at < at)]
+            for at in (lagging, other)
+        )
+        is_missed = ~isin(theirs.update, own.update)
+        if key >= 0:
+            is_missed &= isin(self.key[theirs.at], (key, -1))
+        missed: list[int] = theirs.at[is_missed].tolist()
+        return missed
+
+    @cached_property
+    def _logs_every_update(self) -> Bool:
+        """Shape (names,): the replicas that got no update which their logs leave out.
+
+        Some logs have only the updates of other replicas. Then no update is logged by all, and
+        each replica lacks some that all the others have.
+        """
+        replicas = self.replicas
+        logs = replicas.shows(replicas.is_delivery)
+        deliveries = replicas.deliveries
+        process = replicas.process[deliveries.at]
+        _, first = np.unique(combine_codes(process, deliveries.update), return_index=True)
+        lacked_by = logs.sum() - np.bincount(deliveries.update[first])
+        is_lacked_once = lacked_by == 1
+        having = process[first][is_lacked_once[deliveries.update[first]]]
+        lacks_some = logs & (np.bincount(having, minlength=len(logs)) < is_lacked_once.sum())
+        if lacked_by.all() and lacks_some.sum() > 1:
+            return np.zeros(len(logs), np.bool_)
+        has_nameless = replicas.shows(replicas.is_delivery & (replicas.update < 0))
+        return logs & ~has_nameless & ~replicas.among(replicas.gaps.late_starts)
+
+    def _describe_missed(self, lagging: int, missed: Sequence[int]) -> str:
+        replicas = self.replicas
+        others = f" or {count(len(missed) - 1, 'later update')}" if len(missed) > 1 else ""
+        return (
+            f"{replicas.name(lagging)} never got {self._name(missed[0])}{others}, "
+            f"which {replicas.name(missed[0])} applied."
+        )
 
     def _find_difference(self, first: int, second: int) -> tuple[int, int] | None:
         """Returns the last records of a key whose values differ, before each of two states."""

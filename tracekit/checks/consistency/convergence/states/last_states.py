@@ -12,10 +12,12 @@ from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.convergence.final_reads import DECLARE_SETTLE, find_writes
+from tracekit.checks.consistency.convergence.members import MAX_NAMED, SAY_IF_GONE
 from tracekit.checks.consistency.convergence.printed_values import is_torn
 from tracekit.checks.consistency.convergence.states.divergence import Divergences
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.convergence.states.settling import LastStates, Settling
+from tracekit.checks.consistency.convergence.states.silent import find_silent
 from tracekit.checks.rules.facts import first_difference
 from tracekit.checks.rules.incomplete import Scope
 from tracekit.checks.rules.picture_table import MAX_SIZE, PictureTable
@@ -25,8 +27,6 @@ from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.provenance.guesses import Guess
 
 SCOPE = Scope("replica", ("replica.digest", "replica.value"))
-MAX_NAMED = 5
-"""The most replicas that a sentence names."""
 
 RECORD_AT_THE_END = "log every replica's state again at the end, once the system has been idle"
 DECLARE_COMPLETE = "--complete, if the replicas log every change of their state"
@@ -56,12 +56,24 @@ def judge_last_states(execution: Execution, *, reads_differ: bool) -> CheckResul
     return result if result.violations_total else replace(result, tried=comparison.advise())
 
 
-def find_last_states(replicas: Replicas) -> LastStates:
-    """Returns the last states by key, then by replica. O(n log n).
+def settle_survivors(replicas: Replicas) -> tuple[Settling, set[str]]:
+    """Returns the last states of the replicas that have to agree, and the names of the others."""
+    settling = Settling(replicas, _find_last_states(replicas, replicas.is_state))
+    gone = settling.find_gone()
+    if not gone:
+        return settling, gone
+    of_survivors = replicas.is_state & ~replicas.among(gone)[replicas.process]
+    if replicas.shows(of_survivors).sum() < 2:
+        return settling, gone
+    return Settling(replicas, _find_last_states(replicas, of_survivors)), gone
+
+
+def _find_last_states(replicas: Replicas, is_chosen: Bool) -> LastStates:
+    """Returns the last of some states by key, then by replica. O(n log n).
 
     `since` and `before` take each new spelling for a change, unless the states of the key differ.
     """
-    at = np.flatnonzero(replicas.is_state)
+    at = np.flatnonzero(is_chosen)
     _, key = factorize(replicas.key[at])
     order = np.lexsort((at, key))
     at = at[order]
@@ -93,8 +105,9 @@ class _Comparison:
 
     def __init__(self, replicas: Replicas) -> None:
         self.replicas = replicas
-        self.last = last = find_last_states(replicas)
-        self.settling = Settling(replicas, last)
+        self.settling, self.gone = settle_survivors(replicas)
+        self.last = last = self.settling.last
+        self.silent = find_silent(self.settling, self.gone)
         self.members = unique(replicas.process[last.at])
         self.holders = np.bincount(last.key)
         self.differs = _in_differing_keys(last)
@@ -108,7 +121,8 @@ class _Comparison:
         is_violated[final.where(final.differ("value")).facts.key] = True
         if self.settling.has_every_change.all() and self.is_final.all():
             is_violated |= self.holders < len(self.members)
-        self.is_violated = is_violated
+        # With one survivor, the states of those that are gone are kept only for a pass.
+        self.is_violated = is_violated & ~replicas.among(self.gone)[self.members].any()
 
     def _find_torn(self, at: Int64) -> Bool:
         meanings = self.replicas.meanings(at)
@@ -137,6 +151,8 @@ class _Comparison:
         """Returns what would decide a comparison that has found no violation."""
         settling = self.settling
         is_lacking = (self.holders < len(self.members)).any()
+        if self.silent and not self.differs.any():
+            return (RECORD_AT_THE_END, SAY_IF_GONE)
         if self.is_torn.any() or settling.lasting_fault() is not None:
             return ()
         if not (self.differs.any() or is_lacking):
@@ -177,13 +193,10 @@ class _Comparison:
             only = replicas.names[self.members[0]]
             yield Statement(Why.NOTHING_EXAMINED, f"only {only} records its state")
 
-        has_states = replicas.shows(replicas.is_state)
-        is_expected = replicas.shows(replicas.is_delivery)
-        is_expected |= replicas.among({*replicas.gaps.absent_processes, *self._servers()})
-        if silent := [replicas.names[code] for code in np.flatnonzero(is_expected & ~has_states)]:
-            names = listed(silent[:MAX_NAMED], "or")
+        if self.silent:
+            names = listed(self.silent[:MAX_NAMED], "or")
             yield Statement(Why.EVENTS_MISSING, f"no state of {names} is recorded")
-        elif len(self.members) < (nodes := replicas.trace.run.n or 0):
+        elif len(self.members) + len(self.gone) < (nodes := replicas.trace.run.n or 0):
             why = f"only {len(self.members)} of {nodes} nodes record their state"
             yield Statement(Why.EVENTS_MISSING, why)
 
@@ -208,9 +221,6 @@ class _Comparison:
         written = [names[key] for key in unique(key_of[find_writes(operations)[0]]).tolist()]
         recorded = set(map(replicas.key_name, self.last.first("key").at.tolist()))
         return [str(name) for name in written if name is not None and str(name) not in recorded]
-
-    def _servers(self) -> list[str]:
-        return self.replicas.distinct("replica.server")
 
     def _is_stale(self) -> Bool:
         return self.settling.is_outdated | ~self.settling.follows_writes()
@@ -257,8 +267,11 @@ class _Comparison:
             return f"{clause}. {self._how_long(pair)}".strip(), steps, ""
         if replicas.has_digest[pair.at].any():
             steps = divergence.states[::-1]
-        sentences = filter(None, [f"{divergence.clause}.", divergence.cause, self._how_long(pair)])
-        return " ".join(sentences), [*divergence.updates, *steps], divergence.key
+        sentences = [f"{divergence.clause}.", divergence.cause]
+        if divergence.is_missed:
+            sentences = [divergence.cause, f"In the end, {divergence.clause}."]
+        text = " ".join(filter(None, [*sentences, self._how_long(pair)]))
+        return text, [*divergence.updates, *steps], divergence.key
 
     def _choose_pair(self, states: LastStates) -> LastStates:
         """Returns the state that lags, and one to compare it with.

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
 from tracekit.base.immutable import immutable
-from tracekit.checks.consistency.convergence.printed_values import FLAT, Value, parse_value
+from tracekit.checks.consistency.convergence.printed_values import FLAT, Value, as_map, parse_value
 from tracekit.checks.consistency.convergence.states.differences import (
     WIDTH,
     contrast,
@@ -50,6 +50,7 @@ class Replicas(Timeline):
     has_digest: which events record one.
     key: the code of the key that a state is about, or -1 for a whole state.
     spelling: a code for a state as it was written, or -1. See `meanings`.
+    is_unordered: whether the lists in states are sets.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -77,7 +78,7 @@ class Replicas(Timeline):
             self.spelling = np.where(self.has_digest, digest, value)
 
         # Replicas hold the same kind of state, so one line can say it for all.
-        self._is_unordered = bool(self.flags("replica.unordered").any())
+        self.is_unordered = bool(self.flags("replica.unordered").any())
         self._meaning_of = np.full(int(self.spelling.max(initial=0)) + 1, -1)
         self._codes: dict[Value, int] = {}
 
@@ -104,7 +105,7 @@ class Replicas(Timeline):
 
     def state(self, at: int) -> Value:
         """The value of the state at a position."""
-        return parse_value(self.written(at), unordered=self._is_unordered)
+        return parse_value(self.written(at), unordered=self.is_unordered)
 
     def written(self, at: int) -> str:
         """The state at a position, as it was recorded."""
@@ -112,7 +113,27 @@ class Replicas(Timeline):
 
     def held(self, at: int) -> Value:
         """The value that an event records, whether or not it also has a digest."""
-        return parse_value(str(self.value("replica.value", at)), unordered=self._is_unordered)
+        return parse_value(str(self.value("replica.value", at)), unordered=self.is_unordered)
+
+    def list_values(self, states: Int64) -> Iterator[tuple[int, int, Value]]:
+        """Yields what some states say about the clients' keys: the position, the key and its value.
+
+        A whole state is a map of those keys, or else the value of the only one.
+        """
+        _, keys = self.execution.operations.keys
+        code_of: dict[Value, int] = {}
+        for code, key in enumerate(keys):
+            code_of[str(key)] = code_of[f'"{key}"'] = code
+
+        for at in states[~self.has_digest[states]].tolist():
+            state = self.state(at)
+            entries = as_map(state)
+            if self.key[at] >= 0:
+                entries = {self.key_name(at): state}
+            if entries:
+                yield from ((at, code_of[key], entries[key]) for key in entries if key in code_of)
+            elif len(keys) == 1:
+                yield at, 0, state
 
     def contrast(self, positions: Sequence[int], *, as_values: bool = False) -> list[str]:
         """Writes some states briefly. Of long ones, only what sets them apart is kept.
@@ -123,9 +144,9 @@ class Replicas(Timeline):
             str(self.value("replica.value", at)) if as_values else self.written(at)
             for at in positions
         ]
-        if max(map(len, texts)) <= WIDTH:
+        if max(map(len, texts)) <= WIDTH and not any("\n" in text for text in texts):
             return [text or '""' for text in texts]
-        return contrast([parse_value(text, unordered=self._is_unordered) for text in texts])
+        return contrast([parse_value(text, unordered=self.is_unordered) for text in texts])
 
     def steps(self, positions: Sequence[int]) -> list[tuple[int, str]]:
         """Describes some states as the steps of a finding."""

@@ -18,6 +18,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.convergence.final_reads import SETTLE, find_writes
+from tracekit.checks.consistency.convergence.members import TOGETHER_NS, find_departures, find_gone
 from tracekit.checks.consistency.convergence.states.replicas import RESET, Replicas
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.real_time import RealTime
@@ -26,8 +27,6 @@ from tracekit.order.physical_clocks.shared_clock import MAX_READING
 from tracekit.trace.schema import Kind
 
 LONG_AGO = -2 * MAX_READING
-TOGETHER_NS = 10**9
-"""States that are recorded within this time of the last one count as recorded at the end."""
 LASTING = ("kill", "pause", "disconnect")
 """Faults that last until the end, in a run that never repairs one."""
 
@@ -127,13 +126,40 @@ class Settling:
 
     def is_final(self) -> Bool:
         """Which states were recorded late enough for a difference to be a violation."""
-        if not self.is_declared or self.lasting_fault() is not None:
+        return self.is_late() & (self.lasting_fault() is None)
+
+    def is_late(self) -> Bool:
+        """Which states were recorded after the replicas had had their time to settle."""
+        if not self.is_declared:
             return np.zeros(len(self.last), np.bool_)
         if self.time is not None and self.settle is not None:
             is_late = self._is_late_by_clock(self.time, min(self.settle, MAX_READING))
         else:
             is_late = self._is_late_by_order() & self.ends_idle
         return (is_late | (self.has_every_change & self.ends_idle)) & ~self.is_outdated
+
+    def find_gone(self) -> set[str]:
+        """Returns the replicas that crashed for good or left before they had to agree."""
+        replicas = self.replicas
+        moment = self.rank if self.time is None else self.time
+        departures = find_departures(replicas.trace, moment[replicas.positions])
+        if not departures:
+            return set()
+        at = self.last.at[order_by(moment[self.last.at])]
+        last_seen = dict(zip(map(replicas.name, at.tolist()), moment[at].tolist(), strict=True))
+        gone = find_gone(departures, last_seen, is_timed=self.time is not None)
+        if self.time is None or self.settle is None:
+            return gone
+
+        last_change = max(moment[self.last.since].max(), self._last_write(moment, ended=True).max())
+        due = int(last_change) + self.settle
+        if self.has_every_change.all():  # A replica then holds its last state until it departs.
+            return {
+                name
+                for name, time in departures.items()
+                if last_seen.get(name, LONG_AGO) <= time < due
+            }
+        return {name for name in gone if last_seen.get(name, LONG_AGO) < due}
 
     def _is_late_by_clock(self, time: Int64, settle: int) -> Bool:
         last = self.last
