@@ -16,7 +16,9 @@ def converged(ops: Iterable[tuple[str, Op]], idle: Iterable[str] = ()) -> bool |
     key.
 
     It was looked at if two replicas (or the only one there is) read the key after its last write;
-    if their answers differ, they count if they came after the last write of all.
+    if their answers differ, they count if they came after the last write of all. If one of those
+    who read in the end has also written, every reader is a replica. It must then read something in
+    the end, and its last read of each key must have the final value.
 
     Operations one after the other, each with its replica, of whose reads at a key the last one
     counts. Open writes are over when they begin; a key that nothing else touches is left out, since
@@ -30,6 +32,8 @@ def converged(ops: Iterable[tuple[str, Op]], idle: Iterable[str] = ()) -> bool |
     end = max(i for i, (_, op) in enumerate(history) if op.f == "w")
     sure: list[str] = []
     unsure: list[str] = []
+    final_readers: set[str] = set()
+    is_someone_behind = False
     touched = {op.key for _, op in history if not op.open}
     for key in {op.key for _, op in history if op.f == "w"} & touched:
         last = max(i for i, (_, op) in enumerate(history) if op.f == "w" and op.key == key)
@@ -46,6 +50,12 @@ def converged(ops: Iterable[tuple[str, Op]], idle: Iterable[str] = ()) -> bool |
             if len(values) > 1 or not values <= written | {None} or (answered and None in values):
                 found.append(key)
         heard_enough &= len(answers) >= min(2, len(replicas))
+        final_readers.update(answers)
+        last_reads = {who: op.value for who, op in history if op.f == "r" and op.key == key}
+        is_someone_behind |= len(set(last_reads.values())) > 1
+    readers = {replica for replica, op in history if op.f == "r"}
+    if any(replica in final_readers for replica, op in history if op.f == "w"):
+        heard_enough &= readers == final_readers and not is_someone_behind
     if sure:
         return False
     if heard_enough and not unsure:

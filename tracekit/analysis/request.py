@@ -293,15 +293,15 @@ def note_lost_updates(results: Sequence[CheckResult], run: Run) -> Sequence[Chec
     if result is None or result.required or result.remark or not has_converged:
         return results
     if result.violations:
-        finding = f"are wrong. {result.violations[0].summary}"
+        finding = f"not with their updates. {result.violations[0].summary}"
         step = f"--check {DURABILITY} makes that a violation"
     elif result.suspected:
-        finding = f"may be wrong. {result.suspected[0].summary}"
+        finding = f"perhaps not with their updates. {result.suspected[0].summary}"
         step = f"To find out, add --check {DURABILITY}"
         step += "" if SETTLE in run.bounds else " and --settle"
     else:
         return results
-    remark = f"the replicas agree, but they {finding} {step}"
+    remark = f"the replicas agree, but {finding} {step}"
     return list((by_name | {DURABILITY: amend(result, remark=remark, remarkable=True)}).values())
 
 

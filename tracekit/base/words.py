@@ -7,6 +7,8 @@ import re
 import textwrap
 import unicodedata
 from collections.abc import Callable, Container, Sequence
+from itertools import pairwise
+from os.path import commonprefix
 from typing import Any
 
 SHOWN = 120
@@ -175,6 +177,26 @@ def parse_duration(text: str) -> float:
 def shorten(text: str, width: int = SHOWN) -> str:
     """The text, cut to `width` characters with an ellipsis."""
     return text if len(text) <= width else text[: width - 1] + "…"
+
+
+def shorten_apart(texts: Sequence[str], width: int) -> list[str]:
+    """Cuts long strings to where each departs from the most similar one: ``…to ship on Friday``."""
+    texts = [text.replace("\n", "\\n") or '""' for text in texts]
+    shared = dict.fromkeys(texts, 0)
+    for pair in pairwise(sorted(shared)):
+        if max(map(len, pair)) > width:
+            length = len(commonprefix(pair))  # noqa: RUF071 (these are not paths)
+            shared.update({text: max(shared[text], length) for text in pair})
+
+    def show(text: str) -> str:
+        difference = shared[text]
+        if difference <= width // 2:
+            return text
+        start = difference - width * 2 // 5
+        next_word = text.find(" ", start, difference) + 1
+        return f"…{text[next_word or start :]}"
+
+    return [shorten(show(text), width) for text in texts]
 
 
 def shorten_within(text: str, width: int) -> str:

@@ -52,6 +52,8 @@ IGNORING_VALUES = {
 }
 """By field, the checks of its family to which its values make no difference. `lock.token` has none,
 because it pairs each release with its grant."""
+CONVERGENCE = ("consistency.eventual", "consistency.strong-eventual")
+"""These do not depend on whether a process makes one call at a time."""
 OPEN_FAMILIES = ("monitor", "predicate")
 """Their checks are the user's own, and may read anything."""
 ONE_CHECK = "check:"
@@ -176,7 +178,7 @@ def concerns(check: str, subjects: Collection[str], trace: Trace) -> bool:
     """Whether a doubt about some fields, domains or checks may change a check's verdict."""
     if ONE_CHECK + check in subjects:
         return True
-    if IN_TURN in subjects and check == "consistency.eventual":
+    if IN_TURN in subjects and check in CONVERGENCE:
         return False
     if trace.run.is_described:  # A draft's doubt may also mean that such events are missing.
         subjects = [name for name in subjects if check not in IGNORING_VALUES.get(name, ())]

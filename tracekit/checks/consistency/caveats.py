@@ -8,7 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Link, code_of
-from tracekit.base.words import duration
+from tracekit.base.words import duration, shorten
 from tracekit.checks.consistency.doubts import SELF_CONTAINED_MODELS
 from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.checks.consistency.tally import is_tally
@@ -70,7 +70,7 @@ def _missing_line(execution: Execution, violation: Violation) -> str:
         return f"a delete of {where}"
     key_of, _ = history.keys
     again = ((actions.effect == expected) & (key_of[actions.operation] == key_of[culprit])).any()
-    return f"{'another' if again else 'a'} write of {actions.values.text(expected)} to {where}"
+    return f"{'another' if again else 'a'} write of {shorten(actions.values.text(expected))} to {where}"
 
 
 def _clocks(execution: Execution, violation: Violation) -> str:

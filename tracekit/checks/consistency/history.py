@@ -486,6 +486,18 @@ def transactional(execution: Execution) -> bool:
     return fits and len(execution.operations) > 0
 
 
+def converging(execution: Execution) -> bool:
+    """Whether the recording or the workload says that a set or counter only has to converge."""
+    if execution.workload:
+        return execution.workload.promises == "consistency.durability"
+    f = execution.trace.get("f")
+    is_broadcast = f is not None and f.texts is not None and f.code("broadcast") >= 0
+    if "final?" not in execution.trace and not is_broadcast:
+        return False
+    choice = execution.derive(history_of).choice
+    return choice is not None and choice.model.name in ("set", "counter")
+
+
 def unordered_calls(execution: Execution) -> Bool:
     """Operations that, by the clock, did not begin after their client's earlier ones ended.
 

@@ -11,8 +11,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.client_check import judge_clients
 from tracekit.checks.consistency.convergence.eventual import UPDATES, has_states, list_calls
 from tracekit.checks.consistency.convergence.final_reads import find_final, has_marks, with_clock
-from tracekit.checks.consistency.durability import MODELS, converging, judge_converging
-from tracekit.checks.consistency.history import history_of, transactional
+from tracekit.checks.consistency.history import converging, history_of, transactional
 from tracekit.checks.consistency.missing_starts import judge_with_any_starts, with_starts
 from tracekit.checks.durability.marks import FINAL, has_final_reads, is_read_back
 from tracekit.checks.rules.check import check
@@ -69,7 +68,11 @@ def _why_not(execution: Execution) -> str:
 )
 def durability(execution: Execution, options: Options) -> CheckResult:
     """Every acknowledged update is present in the final reads."""
-    columns = () if transactional(execution) else ("f", "value")
+    columns = ["f", "value"]
+    if transactional(execution):
+        columns = []
+    elif "value" not in execution.trace and _has_values(execution):
+        columns = ["f"]  # An increment needs no argument.
     if unusable := [why for why in map(execution.unusable, columns) if why]:
         return CheckResult(reasons=tuple(Statement(Why.FIELD_MISSING, why) for why in unusable))
     if not has_marks(execution.trace) and not _is_promised(execution):
@@ -83,6 +86,8 @@ def durability(execution: Execution, options: Options) -> CheckResult:
 
         return judge_with_any_starts(judge_totals, execution, options)
     if not is_read_back(execution):
+        from tracekit.checks.durability.converging import judge_converging
+
         return judge_clients(
             NAME, partial(judge_with_any_starts, judge_converging), execution, options
         )
@@ -100,5 +105,5 @@ def _needs_totals(execution: Execution) -> bool:
     is_final = with_starts(execution, longest=False).derive(find_final)
     if _has_values(execution) and not is_final.any():
         return True
-    choice = execution.derive(history_of).choice
-    return not is_read_back(execution) and (choice is None or choice.model.name not in MODELS)
+    model = execution.derive(history_of).model
+    return not is_read_back(execution) and model.name not in ("set", "counter")

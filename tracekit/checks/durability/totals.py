@@ -117,7 +117,8 @@ def _read_values(history: History) -> Iterator[tuple[int, FinalValue]]:
     """Yields the distinct results of each key's final reads."""
     operations = history.operations
     results = operations.returned
-    assert results is not None, "the check needs the column"
+    if results is None:
+        return
     key_of, _ = operations.keys
     reads = np.flatnonzero(history.execution.derive(find_final) & are_reads(operations))
     codes = combine_codes(key_of[reads], _encode(results, reads))
@@ -144,10 +145,10 @@ def _group_updates(history: History) -> dict[int, list[Update]]:
     key_of, _ = operations.keys
     writes = np.flatnonzero(find_writes(operations)[0])
     is_acknowledged = (operations.outcome == Outcome.OK) & ~operations.doubtful
-    columns = [key_of[writes], is_acknowledged[writes].astype(np.int64)]
-    for column in filter(None, (operations.f, operations.invoked, operations.returned)):
-        columns.append(_encode(column, writes))
-    _, first, times = np.unique(combine_codes(*columns), return_index=True, return_counts=True)
+    columns = filter(None, (operations.f, operations.invoked, operations.returned))
+    codes = [_encode(column, writes) for column in columns]
+    alike = combine_codes(key_of[writes], is_acknowledged[writes].astype(np.int64), *codes)
+    _, first, times = np.unique(alike, return_index=True, return_counts=True)
 
     updates = defaultdict(list)
     for write, number in sorted(zip(writes[first].tolist(), times.tolist(), strict=True)):
@@ -208,8 +209,9 @@ def _compare_members(updates: Sequence[Update], members: Counter[Value]) -> Loss
     lost = due - members
     if not lost:
         return Loss()
+    verb = "is" if lost.total() == 1 else "are"
     elements = count(due.total(), "acknowledged element")
-    clause = f"it lacks {lost.total():,} of {elements}: {name_some(lost)}"
+    clause = f"{lost.total():,} of {elements} {verb} missing: {name_some(lost)}"
     return Loss("lost-elements", clause, [one.operation for one in kept if one.argument in lost])
 
 
@@ -217,7 +219,10 @@ def _describe(history: History, key: int, final: FinalValue, loss: Loss) -> Viol
     trace = history.execution.trace
     name = history.keys[1][key]
     subject = "" if name is None else f"{name} = "
-    outcome = f"{final.verb} {subject}{shorten(show(final.value), WIDTH)}"
+    value = shorten(show(final.value), WIDTH)
+    if isinstance(final.value, frozenset | tuple) and value.endswith("…"):
+        value = count(len(final.value), "element")
+    outcome = f"{final.verb} {subject}{value}"
     summary = f"{trace.processes[trace.process[final.row]]} {outcome}, but {loss.clause}."
     steps = [(history.row(one, True), history.does(one)) for one in loss.operations[:MAX_SHOWN]]
     steps.append((final.row, outcome))

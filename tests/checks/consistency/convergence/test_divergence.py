@@ -80,8 +80,17 @@ def test_last_states_name_the_update_that_only_one_replica_applied():
     lines = [deliver("n1", 1, "k", 5), deliver("n1", 2, "k", 6), deliver("n2", 1, "k", 5)]
     violation = describe(*lines, check="consistency.eventual", settle="1s", complete=True)
     assert (violation.anomaly, violation.facts["key"]) == ("replicas-differ", "k")
-    assert "n1 applied update 1 and then update 2" in violation.summary
-    assert "aa" not in violation.summary
+    assert violation.summary == (
+        "The replicas did not converge: n2 never got update 2, which n1 applied. "
+        "In the end, k is 6 at n1, but 5 at n2."
+    )
+
+
+@pytest.mark.slow
+def test_a_replica_that_leaves_out_its_own_updates_has_not_missed_them():
+    lines = [deliver("n1", "from-n2", "k", 5), deliver("n2", "from-n1", "k", 6)]
+    violation = describe(*lines, check="consistency.eventual", settle="1s", complete=True)
+    assert "never got" not in violation.summary
 
 
 @pytest.mark.slow

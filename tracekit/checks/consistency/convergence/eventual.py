@@ -8,8 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, unique
-from tracekit.base.immutable import immutable
+from tracekit.base.arrays import Bool, unique
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration
 from tracekit.checks.consistency.client_check import judge_clients
@@ -25,11 +24,9 @@ from tracekit.checks.consistency.convergence.final_reads import (
     with_clock,
     without_disturbed,
 )
-from tracekit.checks.consistency.convergence.picture import final_values
-from tracekit.checks.consistency.history import BEFORE, History, history_of, transactional
+from tracekit.checks.consistency.history import History, history_of, transactional
 from tracekit.checks.consistency.missing_starts import judge_with_any_starts, with_starts
 from tracekit.checks.consistency.session_history import (
-    MAX_LISTED,
     SessionHistory,
     applies,
     session_history,
@@ -40,14 +37,12 @@ from tracekit.checks.rules.check import CheckFunction, check
 from tracekit.execution import Execution, Options
 from tracekit.history.models.objects import COUNTING
 from tracekit.history.operations import NEVER
-from tracekit.history.sessions import MEMORIES, READS, UNWRITTEN
+from tracekit.history.sessions import MEMORIES, READS
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
-from tracekit.results import CheckResult, Verdict, Violation
+from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import IN_TURN, SUBJECTS
 
 NAME = "consistency.eventual"
-MAX_SHOWN = 5
-"""The number of values and replicas that a sentence names."""
 OBJECTS = ("counter", "set", "log")
 UPDATES = frozenset({*SET_CALLS, *COUNTING, "append", "insert", "remove"})
 """The models and the calls of counters, sets and lists."""
@@ -206,34 +201,37 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
         final = conclusive = without_disturbed(history, final, margin)
     differing = final.disagreeing()
 
-    is_declared = run.quiescent or settle is not None
-    if is_declared:
-        from tracekit.checks.consistency.convergence.members import SAY_IF_GONE, why_unheard
-
+    if run.quiescent or settle is not None:
         violated = conclusive.disagreeing()
-        unheard = [] if differing else why_unheard(history, final)
+        uncovered, tried = _why_not_covered(history, final, differing)
         reasons = [
             *_why_unclear(history, final),
-            *(unheard or _why_too_few_reads(history, final)),
+            *uncovered,
             *_why_still_writing(history, differing, violated),
             *_why_only_disturbed(history, final.replica_counts() < heard),
         ]
-        tried: tuple[str, ...] = (READ_EVERYWHERE, SAY_IF_GONE) if unheard else ()
     else:
         violated = []
-        tried = (DECLARE_SETTLE,)
         reasons = [_why_not_quiescent(history, final, differing)]
+        tried = (DECLARE_SETTLE,)
 
     rests_on = [history.choice.text] if history.choice else []
     rests_on += [real_time.text, _replica_assumption(execution)]
     if not reasons:
         rests_on.append(_quiescence_assumption(settle))
-    rests_on += [guess.with_alternatives(()) if violated else guess for guess in history.assumes]
+    if not history.sessions.unclear_keys.all():  # Only registers are compared with their start.
+        rests_on += [
+            guess.with_alternatives(()) if violated else guess for guess in history.assumes
+        ]
     if history.undeclared:
         reasons.insert(0, history.undeclared)
 
     facts = _visibility(execution) | _counts(final, differing)
-    violations = [_violation(history, conclusive, key) for key in violated[: options.listed]]
+    violations = []
+    if violated:
+        from tracekit.checks.consistency.convergence.disagreement import describe_key
+
+        violations = [describe_key(history, conclusive, key) for key in violated[: options.listed]]
     return CheckResult(
         examined={"keys": facts["keys_with_final_reads"], "final reads": len(final.entry)},
         violations=tuple(violations),
@@ -259,9 +257,11 @@ def _why_not_quiescent(
     if not disagreeing:
         return Statement(Why.NOT_SETTLED, undeclared)
 
+    from tracekit.checks.consistency.convergence.disagreement import list_values
+
     key = disagreeing[0]
     rows = np.flatnonzero(final.key == key)
-    values = _list_values([*_group_by_value(history, final, rows).values()])
+    values = list_values(history, final, key)
     operations = history.operations
     waited = ""
     if operations.real_time.column in PHYSICAL_CLOCKS:
@@ -288,6 +288,18 @@ def _why_unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
         "so the affected keys are not checked"
     )
     return [Statement(Why.AMBIGUOUS, why)]
+
+
+def _why_not_covered(
+    history: SessionHistory, final: FinalReads, differing: list[int]
+) -> tuple[list[Statement], tuple[str, ...]]:
+    """The reason if the final reads leave out a replica or a key, and what to do about it."""
+    if not differing:
+        from tracekit.checks.consistency.convergence.members import SAY_IF_GONE, why_unheard
+
+        if unheard := why_unheard(history, final):
+            return unheard, (READ_EVERYWHERE, SAY_IF_GONE)
+    return _why_too_few_reads(history, final), ()
 
 
 def _why_too_few_reads(history: SessionHistory, final: FinalReads) -> list[Statement]:
@@ -379,90 +391,3 @@ def _remark(facts: dict[str, Any]) -> str:
     operations = count(within["operations"], "operation")
     took = f"{duration(within['time_ns'])} ({operations})" if "time_ns" in within else operations
     return f"a write took up to {took} to become visible to a client"
-
-
-@immutable
-class _Outcome:
-    """One of the values that the final reads of a key returned.
-
-    text: the value in a sentence.
-    reads: the operations that returned it.
-    source: the entry that wrote it, as in `Sessions.source`.
-    """
-
-    text: str
-    replicas: list[str]
-    reads: list[int]
-    source: int
-
-
-def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violation:
-    """The violation for one key: which replica returned which value, and which ones lag behind."""
-    rows = np.flatnonzero(final.key == key)
-    outcomes = _group_by_value(history, final, rows)
-    last_write = int(final.last_write[key])
-
-    def rank_by_recency(value: int) -> tuple[bool, int, int]:
-        """Values that the last write overwrote rank lowest. Among the others, the majority wins."""
-        source = outcomes[value].source
-        operations = history.operations
-        end = int(operations.end[history.sessions.operation[source]]) if source >= 0 else NEVER
-        is_current = source != UNWRITTEN and end >= operations.start[last_write]
-        return bool(is_current), len(outcomes[value].replicas), end
-
-    newest = max((value for value in outcomes if value), key=rank_by_recency, default=None)
-    stale = [value for value in outcomes if value != newest]
-    laggards = [replica for value in stale for replica in outcomes[value].replicas]
-    lagging = stale or list(outcomes)
-
-    shown = list(dict.fromkeys([lagging[0], *outcomes]))[:MAX_SHOWN]
-    reads = [outcomes[value].reads[-1] for value in shown]
-    ties = [(last_write, read, BEFORE) for read in reads]
-    facts = {
-        "key": history.sessions.names[key],
-        "values": {outcome.text: outcome.replicas[:MAX_LISTED] for outcome in outcomes.values()},
-        "laggards": laggards[:MAX_LISTED],
-    }
-    anomaly = "replicas-differ" if len(outcomes) > 1 else "writes-lost"
-    summary = _describe(history.key_name(key), [*outcomes.values()], final.unwritten[rows[0]])
-    violation = history.tied(anomaly, summary, ties, facts, reads[0])
-    return replace(violation, moment=final_values(history, final, key, lagging))
-
-
-def _group_by_value(history: SessionHistory, final: FinalReads, rows: Int64) -> dict[int, _Outcome]:
-    rows_by_value: dict[int, list[int]] = {}
-    for row in rows.tolist():
-        rows_by_value.setdefault(int(final.value[row]), []).append(row)
-
-    outcomes = {}
-    for value, group in rows_by_value.items():
-        entries = final.entry[group]
-        reads = history.sessions.operation[entries].tolist()
-        replicas = dict.fromkeys(final.names[replica] for replica in final.replica[group].tolist())
-        source = int(history.sessions.source[entries[0]])
-        outcomes[value] = _Outcome(history.answer(reads[0]), list(replicas), reads, source)
-    return outcomes
-
-
-def _list_values(outcomes: list[_Outcome]) -> str:
-    from tracekit.checks.consistency.convergence.states.differences import show_where_different
-
-    shown = outcomes[:MAX_SHOWN]
-    texts = show_where_different([outcome.text for outcome in shown])
-    return ", ".join(
-        f"{text} ({', '.join(outcome.replicas[:MAX_SHOWN])})"
-        for text, outcome in zip(texts, shown, strict=True)
-    )
-
-
-def _describe(key: str, outcomes: list[_Outcome], is_unwritten: bool) -> str:
-    values = _list_values(outcomes)
-    opening = f"After the last write to {key}"
-    if len(outcomes) > 1:
-        return f"{opening}, the replicas still return different values: {values}."
-    if is_unwritten:
-        return f"{opening}, every replica returns {values}, which nobody wrote."
-    return (
-        f"{opening}, every replica returns {values}, which is the initial value. "
-        "The writes were lost."
-    )

@@ -40,11 +40,16 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.client_check import client_check
-from tracekit.checks.consistency.durability import converging
 from tracekit.checks.consistency.effort import OptionalSearches, allowance_in_force
 from tracekit.checks.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
-from tracekit.checks.consistency.history import GIVE_SKEW, History, history_of, unordered_calls
+from tracekit.checks.consistency.history import (
+    GIVE_SKEW,
+    History,
+    converging,
+    history_of,
+    unordered_calls,
+)
 from tracekit.checks.consistency.linearizability import readings, skewed
 from tracekit.checks.consistency.linearizability.picture import operations_around
 from tracekit.checks.consistency.linearizability.readings import Judgement

@@ -10,6 +10,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import concat
 from tracekit.base.exact_json import NUMBER
 from tracekit.base.threads import parallel_map
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
@@ -82,14 +83,22 @@ def as_names(cells: Values) -> Values:
 
 
 def as_appended_values(cells: Values) -> Values:
-    """Types values that may be the pieces of strings. They are JSON only if all of them are."""
+    """Types values that may be the pieces of strings. They are JSON only if all of them are.
+
+    If reads return lists, as in ``["a", "b"]``, the other values are elements, and not pieces.
+    """
     numbers = _as_integers(cells)
     if numbers is not None:
         return numbers
     parsed = _parse_all(cells, exact=True)
-    if parsed is None:
-        return cells.only(~cells.among(("null",)))
-    return Values.of(cells.codes, parsed)
+    if parsed is not None:
+        return Values.of(cells.codes, parsed)
+    if cells.is_text:
+        has_bracket = concat(matching(cells.distinct, r"\["), False)[cells.codes]
+        lists = _parse_all(cells.only(has_bracket).without_unused(), exact=True)
+        if has_bracket.any() and lists and all(isinstance(one, list) for one in lists):
+            return as_values(cells)
+    return cells.only(~cells.among(("null",)))
 
 
 def are_decimals(cells: Values) -> bool:

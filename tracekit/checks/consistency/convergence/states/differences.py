@@ -4,16 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
-from os.path import commonprefix
 
-from tracekit.base.words import listed, shorten
+from tracekit.base.words import listed, shorten, shorten_apart
 from tracekit.checks.consistency.convergence.printed_values import Phrase, Value, as_map, show
 
 MAX_NAMED = 3
 """The most members that a clause names."""
 WIDTH = 40
-CONTEXT = 16
-"""The most characters that are shown before the first difference between long strings."""
 IF_SETS = "if these lists are sets, add unordered=true after the verb, or set replica.unordered"
 
 Names = tuple[str, str]
@@ -34,7 +31,7 @@ def describe_difference(first: Value, second: Value, names: Names, key: str = ""
         second_map = as_map(second)
         if first_map is not None and second_map is not None:
             return _describe_maps(first_map, second_map, names, key)
-        if clauses := list(_describe_members(first, second, names, key)):
+        if clauses := list(describe_members(first, second, names, key)):
             return ", and ".join(clauses)
         if isinstance(first, tuple) and isinstance(second, tuple):
             return _describe_order(first, second, names, key)
@@ -45,25 +42,14 @@ def contrast(values: Sequence[Value]) -> list[str]:
     """Writes some values without the members that all of them have: ``{fig: 2, …}``."""
     sets = [value for value in values if isinstance(value, frozenset)]
     if len(sets) < len(values) or len(set(sets)) < 2 or not frozenset.intersection(*sets):
-        return show_where_different([show(value) for value in values])
+        return shorten_apart([show(value) for value in values], WIDTH)
     common = frozenset.intersection(*sets)
     members = [[*sorted(map(show, own - common)), "…"] for own in sets]
-    return show_where_different(["{" + ", ".join(own) + "}" for own in members])
-
-
-def show_where_different(texts: Sequence[str]) -> list[str]:
-    """Shortens long strings to the part where they first differ: ``…to ship on Friday``."""
-    texts = [text.replace("\n", "\\n") for text in texts]
-    shared = len(commonprefix(texts))  # noqa: RUF071 (these are not paths)
-    if len(set(texts)) > 1 and shared > WIDTH // 2 and max(map(len, texts)) > WIDTH:
-        start = shared - CONTEXT
-        start = texts[0].find(" ", start, shared) + 1 or start
-        texts = [f"…{text[start:]}" for text in texts]
-    return [shorten(text, WIDTH) or '""' for text in texts]
+    return shorten_apart(["{" + ", ".join(own) + "}" for own in members], WIDTH)
 
 
 def _name_both(first: Value, second: Value, names: Names) -> str:
-    own, other = show_where_different([show(first), show(second)])
+    own, other = shorten_apart([show(first), show(second)], WIDTH)
     return f"{own} at {names[0]}, but {other} at {names[1]}"
 
 
@@ -74,7 +60,7 @@ def _is_collection(value: Value) -> bool:
 def _describe_maps(
     first: dict[Value, Value], second: dict[Value, Value], names: Names, key: str
 ) -> str:
-    clauses = list(_describe_members(first.keys(), second.keys(), names, key))
+    clauses = list(describe_members(first.keys(), second.keys(), names, key))
     changed = sorted((own for own in first if second.get(own, first[own]) != first[own]), key=show)
     if changed:
         own, *others = changed
@@ -85,14 +71,14 @@ def _describe_maps(
     return ", and ".join(clauses)
 
 
-def _describe_members(
+def describe_members(
     first: Collection[Value], second: Collection[Value], names: Names, key: str
 ) -> Iterator[str]:
     """Yields what each replica lacks, or has more often than the other."""
     inside = f" in {key}" if key else ""
     # Long members often begin alike, so all that set the replicas apart are shortened together.
     unshared = list(set(first) ^ set(second))
-    texts = dict(zip(unshared, show_where_different([*map(show, unshared)]), strict=True))
+    texts = dict(zip(unshared, shorten_apart([*map(show, unshared)], WIDTH), strict=True))
     for name, own, other in ((names[0], first, second), (names[1], second, first)):
         if lacking := set(other) - set(own):
             yield f"{name} lacks {name_some([texts[one] for one in lacking])}{inside}"

@@ -15,7 +15,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.checks.consistency.convergence.printed_values import Value
@@ -115,8 +115,13 @@ class Divergences:
         is_missed = ~isin(theirs.update, own.update)
         if key >= 0:
             is_missed &= isin(self.key[theirs.at], (key, -1))
-        missed: list[int] = theirs.at[is_missed].tolist()
-        return missed
+
+        # Later updates may only have been waiting for the first that anybody logged.
+        made = np.full(int(replicas.update.max()) + 1, len(replicas.rows))
+        np.minimum.at(made, deliveries.update, replicas.rows[deliveries.at])
+        missed = theirs[is_missed]
+        oldest_first: list[int] = missed.at[order_by(made[missed.update], missed.at)].tolist()
+        return oldest_first
 
     @cached_property
     def _logs_every_update(self) -> Bool:
@@ -141,10 +146,11 @@ class Divergences:
 
     def _describe_missed(self, lagging: int, missed: Sequence[int]) -> str:
         replicas = self.replicas
-        others = f" or {count(len(missed) - 1, 'later update')}" if len(missed) > 1 else ""
+        later = count(len(missed) - 1, "later update")
+        others = f", and it lacks {later} too" if len(missed) > 1 else ""
         return (
-            f"{replicas.name(lagging)} never got {self._name(missed[0])}{others}, "
-            f"which {replicas.name(missed[0])} applied."
+            f"{replicas.name(lagging)} never got {self._name(missed[0])}, "
+            f"which {replicas.name(missed[0])} applied{others}."
         )
 
     def _find_difference(self, first: int, second: int) -> tuple[int, int] | None:

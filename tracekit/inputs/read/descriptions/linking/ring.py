@@ -54,7 +54,9 @@ def _with_nodes(trace: Trace) -> Trace:
         positions = _find_only_nodes(trace, nodes)
     else:
         positions = _read_names(hosts.labels)
-        trace = replace(trace, inferred=(*trace.inferred, _guess_positions()))
+        # Replicas also join and leave, and have no ring.
+        if any(column in trace for column in (*REFERENCES, "dht.position")):
+            trace = replace(trace, inferred=(*trace.inferred, _guess_positions()))
     nodes = nodes.or_else(hosts.map(positions.get))
 
     for column in REFERENCES:

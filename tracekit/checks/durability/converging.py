@@ -4,8 +4,7 @@ It does not matter how late it arrives.
 
 Jepsen's workloads set-full, broadcast, g-set and g-counter promise this. Only final reads are
 judged: those that are marked or follow the settling time, or else the one that began last. The
-workload total-queue promises the same of a queue that is drained. `tracekit.checks.durability`
-registers the check, and judges other objects.
+workload total-queue promises the same of a queue that is drained.
 """
 
 from __future__ import annotations
@@ -25,17 +24,13 @@ from tracekit.base.words import count, listed
 from tracekit.checks.consistency.convergence.final_reads import find_final, has_marks
 from tracekit.checks.consistency.examined import why_no_real_time, why_no_response
 from tracekit.checks.consistency.findings import Broken, broken_by
-from tracekit.checks.consistency.history import GIVE_SKEW, either, history_of
+from tracekit.checks.consistency.history import GIVE_SKEW, converging, either, history_of
 from tracekit.checks.consistency.initial import assumed_empty
 from tracekit.checks.consistency.subhistories import Subhistories, each_key, split_by_key
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.models import ABSENT, UNANSWERED, why_none
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.results import CheckResult
-
-JEPSEN_FINAL = "final?"
-"""With this mark on its reads, a set or counter only has to converge."""
-MODELS = ("set", "counter")
 
 MAX_SUMS = 100_000
 """If a counter has more possible sums than this, any number between the smallest and the largest is
@@ -47,18 +42,6 @@ STEPS_PER_ELEMENT = 10
 
 MAX_LISTED = 20
 """How many reasons are listed."""
-
-
-def converging(execution: Execution) -> bool:
-    """Whether the recording or the workload says that a set or counter only has to converge."""
-    if execution.workload:
-        return execution.workload.promises == "consistency.durability"
-    f = execution.trace.get("f")
-    final = execution.trace.get(JEPSEN_FINAL)
-    if final is None and (f is None or f.texts is None or "broadcast" not in f.texts.to_pylist()):
-        return False
-    choice = execution.derive(history_of).choice
-    return choice is not None and choice.model.name in MODELS
 
 
 def judge_converging(execution: Execution, options: Options) -> CheckResult:
