@@ -19,6 +19,7 @@ from tracekit.checks.consistency.convergence.eventual import NAME as EVENTUAL
 from tracekit.checks.consistency.convergence.eventual import must_converge
 from tracekit.checks.consistency.convergence.final_reads import SETTLE
 from tracekit.checks.durability.checks import NAME as DURABILITY
+from tracekit.checks.durability.marks import OUT_OF_RANGE
 from tracekit.checks.isolation.checks import default_level, on_request
 from tracekit.checks.rules.check import Check
 from tracekit.checks.rules.fields import domain_occurs
@@ -292,15 +293,17 @@ def note_lost_updates(results: Sequence[CheckResult], run: Run) -> Sequence[Chec
     has_converged = EVENTUAL in by_name and by_name[EVENTUAL].verdict is Verdict.HOLDS
     if result is None or result.required or result.remark or not has_converged:
         return results
+    found = result.violations or result.suspected
+    loss = next((one for one in found if OUT_OF_RANGE not in one.facts), None)
+    if loss is None:
+        return results
     if result.violations:
-        finding = f"not with their updates. {result.violations[0].summary}"
+        finding = f"not with their updates. {loss.summary}"
         step = f"--check {DURABILITY} makes that a violation"
-    elif result.suspected:
-        finding = f"perhaps not with their updates. {result.suspected[0].summary}"
+    else:
+        finding = f"perhaps not with their updates. {loss.summary}"
         step = f"To find out, add --check {DURABILITY}"
         step += "" if SETTLE in run.bounds else " and --settle"
-    else:
-        return results
     remark = f"the replicas agree, but {finding} {step}"
     return list((by_name | {DURABILITY: amend(result, remark=remark, remarkable=True)}).values())
 

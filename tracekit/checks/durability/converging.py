@@ -27,6 +27,7 @@ from tracekit.checks.consistency.findings import Broken, broken_by
 from tracekit.checks.consistency.history import GIVE_SKEW, converging, either, history_of
 from tracekit.checks.consistency.initial import assumed_empty
 from tracekit.checks.consistency.subhistories import Subhistories, each_key, split_by_key
+from tracekit.checks.durability.marks import OUT_OF_RANGE
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.models import ABSENT, UNANSWERED, why_none
 from tracekit.history.operations import BEGINNING, NEVER
@@ -455,7 +456,10 @@ class _Counter:
         did = subhistories.history.did(actions.operation[read])
         text = f"{did}, but the acknowledged updates add up to {expected}."
         shown = [*updates[-3:].tolist(), read]
-        return broken_by(subhistories, "lost-updates", text, shown, breaks=read)
+        change = (response or 0) - self.initial
+        is_in_range = np.minimum(self.by, 0).sum() <= change <= np.maximum(self.by, 0).sum()
+        facts = {} if is_in_range else {OUT_OF_RANGE: True}
+        return broken_by(subhistories, "lost-updates", text, shown, breaks=read, facts=facts)
 
     def _describe_other_totals(self, response: Any, total: int, pending: Int64) -> str:
         """Lists the totals that the pending updates allow. It is empty if the response is one."""

@@ -11,7 +11,7 @@ a counter that is printed with its bookkeeping, is not judged.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -33,6 +33,7 @@ from tracekit.checks.consistency.convergence.states.last_states import settle_su
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.doubts import doubts_of, excuse_violations, suspend
 from tracekit.checks.consistency.history import History, history_of
+from tracekit.checks.durability.marks import OUT_OF_RANGE
 from tracekit.checks.rules import witness
 from tracekit.execution import Execution, Options
 from tracekit.history.models.objects import COUNTING
@@ -72,6 +73,7 @@ class Loss(NamedTuple):
     anomaly: str = ""
     clause: str = ""
     operations: Sequence[int] = ()
+    is_out_of_range: bool = False
 
 
 def judge_totals(execution: Execution, options: Options) -> CheckResult:
@@ -82,11 +84,12 @@ def judge_totals(execution: Execution, options: Options) -> CheckResult:
         if final.is_late or final.value not in finals[key]:
             finals[key][final.value] = final
 
+    initial = history.choice_or_default.initial
     losses: list[tuple[int, FinalValue, Loss]] = []
     unjudged = []
     compared = 0
     for key, updates in _group_updates(history).items():
-        judged = [(final, _find_loss(updates, final.value)) for final in finals[key].values()]
+        judged = [(one, _find_loss(updates, one.value, initial)) for one in finals[key].values()]
         if not judged or any(loss is None for _, loss in judged):
             unjudged.append(history.key_name(key))
             continue
@@ -105,7 +108,7 @@ def judge_totals(execution: Execution, options: Options) -> CheckResult:
         violations=tuple(_describe(history, *one) for one in (certain or losses)[: options.listed]),
         violations_total=len(certain or losses),
         reasons=reasons,
-        rests_on=(STARTS_EMPTY,),
+        rests_on=() if initial else (STARTS_EMPTY,),
     )
     if losses and not certain:
         excuse = Statement(Why.NOT_SETTLED, "But the updates may not have had the time to arrive.")
@@ -164,31 +167,39 @@ def _encode(column: Column, calls: Int64) -> Int64:
     return codes
 
 
-def _find_loss(updates: Sequence[Update], value: Value) -> Loss | None:
+def _find_loss(updates: Sequence[Update], value: Value, initial: str | None) -> Loss | None:
     """Returns None if the key is neither a counter nor a collection."""
     total = as_int(value) if isinstance(value, str) else None
     if total is not None:
-        return _compare_sum(updates, total)
+        start = as_int(initial or "0")
+        return None if start is None else _compare_sum(updates, total, start)
     if isinstance(value, frozenset | tuple) and not as_map(value):
         return _compare_members(updates, Counter(iter(value)))
     return None
 
 
-def _compare_sum(updates: Sequence[Update], total: int) -> Loss | None:
+def _compare_sum(updates: Sequence[Update], total: int, start: int) -> Loss | None:
     """An update without a response may or may not count."""
-    low = high = 0
-    for update in updates:
-        amount = 1 if update.argument == "nil" else as_int(show(update.argument))
-        if amount is None or update.call not in SIGNS:
-            return None
-        change = SIGNS[update.call] * amount * update.times
-        low += change if update.is_acknowledged else min(change, 0)
-        high += change if update.is_acknowledged else max(change, 0)
+    amounts = [1 if one.argument == "nil" else as_int(show(one.argument)) for one in updates]
+    if None in amounts or any(update.call not in SIGNS for update in updates):
+        return None
+    pairs = zip(updates, amounts, strict=True)
+    changes = np.array([SIGNS[one.call] * one.times * (by or 0) for one, by in pairs], object)
+    is_acknowledged = np.array([update.is_acknowledged for update in updates])
+
+    low, high = _find_range(start + changes[is_acknowledged].sum(), changes[~is_acknowledged])
     if low <= total <= high:
         return Loss()
+    least, most = _find_range(start, changes)
     expected = f"{low:,}" if low == high else f"between {low:,} and {high:,}"
     shown = [update.operation for update in updates if update.is_acknowledged]
-    return Loss("lost-updates", f"the acknowledged updates add up to {expected}", shown)
+    clause = f"the acknowledged updates add up to {expected}"
+    return Loss("lost-updates", clause, shown, is_out_of_range=not least <= total <= most)
+
+
+def _find_range(start: int, changes: Collection[int]) -> tuple[int, int]:
+    """Returns the smallest and the largest number that some of the changes lead to."""
+    return start + sum(min(by, 0) for by in changes), start + sum(max(by, 0) for by in changes)
 
 
 def _compare_members(updates: Sequence[Update], members: Counter[Value]) -> Loss | None:
@@ -226,4 +237,5 @@ def _describe(history: History, key: int, final: FinalValue, loss: Loss) -> Viol
     summary = f"{trace.processes[trace.process[final.row]]} {outcome}, but {loss.clause}."
     steps = [(history.row(one, True), history.does(one)) for one in loss.operations[:MAX_SHOWN]]
     steps.append((final.row, outcome))
-    return witness.violation(history.execution, loss.anomaly, summary, steps, facts={"key": name})
+    facts = {"key": name, OUT_OF_RANGE: True} if loss.is_out_of_range else {"key": name}
+    return witness.violation(history.execution, loss.anomaly, summary, steps, facts=facts)

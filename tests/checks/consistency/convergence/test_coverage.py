@@ -1,5 +1,6 @@
 """A pass covers every replica and every key, and says so if the replicas agree on a loss."""
 
+import json
 import random
 
 import pytest
@@ -202,21 +203,39 @@ def test_the_remark_appears_exactly_if_its_option_finds_a_loss(analyze, seed, so
 
 
 @pytest.mark.parametrize(
-    ("updates", "whole", "lacking"),
-    [
-        ("1 a adds k 1 | 2 b adds k 1", 2, 1),
-        ("1 a adds k 1 | 2 b adds k 2", [1, 2], [1]),
-        ("1 a appends k 1 | 2 b appends k 2", [1, 2], [1]),
-        ("1 a puts k 1 | 2 b puts k 2", 2, 1),
-    ],
+    ("f", "second", "whole", "lacking"),
+    [("add", 1, 2, 1), ("add", 2, [1, 2], [1]), ("append", 2, [1, 2], [1]), ("write", 2, 2, 1)],
 )
 @pytest.mark.parametrize("mark", ["history.final", "final?", None])
-def test_both_marks_and_a_settling_time_make_a_read_final(analyze, updates, whole, lacking, mark):
-    field = f" {mark}=true" if mark else ""
-    lines = {**LINES, "{process} ends with {key} {value}": f"read took=0{field}"}
-    for value, code in ((whole, 0), (lacking, 1)):
-        log = f"{updates} | 1.5 c gets k {lacking} | 9 a ends with k {value}"
-        assert analyze(log, lines, settles=not mark, checks=[DURABILITY]).exit_code == code
+def test_both_marks_and_a_settling_time_make_a_read_final(
+    tmp_path, f, second, whole, lacking, mark
+):
+    for last, code in ((whole, 0), (lacking, 1)):
+        calls = [(1, f, 1), (2, f, second), (3, "read", lacking), (9, "read", last)]
+        rows = []
+        for time, name, value in calls:
+            row = {"process": "c", "f": name, "time_ns": time * 10**9}
+            rows.append(row | {"kind": "invoke", "value": None if name == "read" else value})
+            rows.append(row | {"kind": "ok", "value": value} | ({mark: time == 9} if mark else {}))
+        path = tmp_path / "run.jsonl"
+        path.write_text("".join(f"{json.dumps(row)}\n" for row in rows))
+        options = {"complete": True} if mark else {"complete": True, "settle": "2s"}
+        assert tracekit.analyze(path, checks=[DURABILITY], **options).exit_code == code
+
+
+@pytest.mark.parametrize("verb", ["holds", "gets k"])
+def test_a_counter_that_did_not_start_at_zero_is_not_said_to_lack_updates(analyze, verb):
+    log = f"1 a adds k 1 | 2 b adds k 1 | 9 a {verb} 501 | 9 b {verb} 501"
+    assert not analyze(log)[DURABILITY].remark
+    for initial, is_lost in ((499, False), (500, True)):
+        result = analyze(log, expect="eventual", model=f"counter:initial={initial}")
+        assert ("add up to 502" in result[DURABILITY].remark) == is_lost
+
+
+def test_survivors_that_differ_are_accused_only_if_the_other_replica_left(analyze):
+    log = "1 a puts x 1 | 1 c holds 1 | 9 a holds 1 | 9 b holds 0 | 2 c"
+    assert "verb leave" in analyze(f"{log} crashes")[EVENTUAL].tried[0]
+    assert analyze(f"{log} leaves").exit_code == 1
 
 
 def test_a_settling_time_does_not_require_durability_or_accuse_a_last_writer(analyze):

@@ -1,11 +1,14 @@
-"""Says how the final reads of a key differ, and which replicas lag behind."""
+"""Says and pictures how the final reads of a key differ, and which replicas lag behind."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 
+from tracekit.base.arrays import isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten_apart
 from tracekit.checks.consistency.convergence.final_reads import FinalReads
@@ -18,6 +21,8 @@ from tracekit.results import Violation
 MAX_SHOWN = 5
 """The number of values and replicas that a sentence names."""
 WIDTH = 40
+MAX_READS = 8
+"""The most reads that a picture shows. Each value gets one before any value gets two."""
 
 
 @immutable
@@ -39,8 +44,6 @@ class _Outcome:
 
 def describe_key(history: SessionHistory, final: FinalReads, key: int) -> Violation:
     """The violation for one key: which replica returned which value, and which ones lag behind."""
-    from tracekit.checks.consistency.convergence.picture import final_values
-
     rows = np.flatnonzero(final.key == key)
     outcomes = _group_by_value(history, final, key)
     last_write = int(final.last_write[key])
@@ -78,8 +81,7 @@ def describe_key(history: SessionHistory, final: FinalReads, key: int) -> Violat
             text = f"reads {outcomes[value].brief} from {history.object_name(read)}"
             texts[history.event(read)] = texts[history.event(read, completed=True)] = text
     events = [replace(step, text=texts.get(step.event, step.text)) for step in violation.events]
-    picture = final_values(history, final, key, lagging)
-    return replace(violation, events=tuple(events), moment=picture)
+    return replace(violation, events=tuple(events), moment=_draw(history, final, key, lagging))
 
 
 def _group_by_value(history: SessionHistory, final: FinalReads, key: int) -> dict[int, _Outcome]:
@@ -135,3 +137,44 @@ def _describe(key: str, outcomes: list[_Outcome], is_unwritten: bool) -> str:
         f"{opening}, every replica returns {values}, which is the initial value. "
         "The writes were lost."
     )
+
+
+def _draw(
+    history: SessionHistory, final: FinalReads, key: int, lagging: Sequence[int]
+) -> dict[str, Any]:
+    """Pictures a key's last write, and what each replica returned afterward.
+
+    lagging: the codes of the values to mark.
+    """
+    places = np.flatnonzero(final.key == key)[::-1]
+    _, distinct = np.unique(
+        np.stack([final.replica[places], final.value[places]]), axis=1, return_index=True
+    )
+    places = places[np.sort(distinct)]
+    _, firsts = np.unique(final.value[places], return_index=True)
+    places = places[order_by(~isin(np.arange(len(places)), firsts))[:MAX_READS]]
+    written = int(final.last_write[key])
+    name = history.key_name(key)
+    last = f"last write, by {history.client(written)}"
+    cells = {
+        last: {"text": history.given(written), "event": history.event(written), "wrong": False}
+    }
+    for place in places[order_by(final.replica[places])].tolist():
+        read = int(history.sessions.operation[final.entry[place]])
+        column = f"{final.names[int(final.replica[place])]} then returns"
+        column += f" (at {history.event(read)})" if column in cells else ""
+        wrong = int(final.value[place]) in lagging
+        cells[column] = {"text": history.answer(read), "event": history.event(read), "wrong": wrong}
+
+    values = dict.fromkeys(str(cell["text"]) for cell in cells.values())
+    return {
+        "picture": "table",
+        "title": f"The final values of {name}",
+        "columns": list(cells),
+        "rows": {name: cells},
+        "note": (
+            "Replicas may differ while writes propagate. Once writes stop, "
+            "all must converge on one written value."
+        ),
+        "colours": {text: number for number, text in enumerate(values)},
+    }

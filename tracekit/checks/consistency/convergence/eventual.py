@@ -319,6 +319,9 @@ def _why_too_few_reads(history: SessionHistory, final: FinalReads) -> list[State
         f"there are no final reads from {readers} for {len(few)} of "
         f"{count(int(final.judged.sum()), 'written key')} (first: {some})"
     )
+    last_call = history.call(final.last_write[few[0]])
+    if last_call not in UPDATES and not history.model.canonical(last_call):
+        why += f", because the unknown call `{last_call}` counts as a write"
     return [Statement(Why.NOT_SETTLED, why)]
 
 

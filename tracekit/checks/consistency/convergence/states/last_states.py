@@ -29,6 +29,9 @@ from tracekit.trace.provenance.guesses import Guess
 SCOPE = Scope("replica", ("replica.digest", "replica.value"))
 
 RECORD_AT_THE_END = "log every replica's state again at the end, once the system has been idle"
+SAY_IT_LEFT = (
+    "if the others must converge without the crashed replica, give its crash the verb leave"
+)
 DECLARE_COMPLETE = "--complete, if the replicas log every change of their state"
 
 
@@ -153,8 +156,10 @@ class _Comparison:
         is_lacking = (self.holders < len(self.members)).any()
         if self.silent and not self.differs.any():
             return (RECORD_AT_THE_END, SAY_IF_GONE)
-        if self.is_torn.any() or settling.lasting_fault() is not None:
+        if self.is_torn.any():
             return ()
+        if settling.lasting_fault() is not None:
+            return (SAY_IT_LEFT,) if self.gone and self.differs.any() else ()
         if not (self.differs.any() or is_lacking):
             return (RECORD_AT_THE_END,) if self._is_stale().any() else ()
         if not settling.is_declared:
