@@ -27,7 +27,13 @@ from tracekit.checks.consistency.convergence.final_reads import (
     find_final,
     find_writes,
 )
-from tracekit.checks.consistency.convergence.printed_values import Value, as_map, parse_result, show
+from tracekit.checks.consistency.convergence.printed_values import (
+    Value,
+    as_map,
+    is_collection,
+    parse_result,
+    show,
+)
 from tracekit.checks.consistency.convergence.states.differences import WIDTH, name_some
 from tracekit.checks.consistency.convergence.states.last_states import settle_survivors
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
@@ -173,7 +179,7 @@ def _find_loss(updates: Sequence[Update], value: Value, initial: str | None) -> 
     if total is not None:
         start = as_int(initial or "0")
         return None if start is None else _compare_sum(updates, total, start)
-    if isinstance(value, frozenset | tuple) and not as_map(value):
+    if is_collection(value) and not as_map(value):
         return _compare_members(updates, Counter(iter(value)))
     return None
 
@@ -231,7 +237,7 @@ def _describe(history: History, key: int, final: FinalValue, loss: Loss) -> Viol
     name = history.keys[1][key]
     subject = "" if name is None else f"{name} = "
     value = shorten(show(final.value), WIDTH)
-    if isinstance(final.value, frozenset | tuple) and value.endswith("…"):
+    if is_collection(final.value) and value.endswith("…"):
         value = count(len(final.value), "element")
     outcome = f"{final.verb} {subject}{value}"
     summary = f"{trace.processes[trace.process[final.row]]} {outcome}, but {loss.clause}."

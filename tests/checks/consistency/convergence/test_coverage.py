@@ -143,6 +143,27 @@ def test_a_settling_time_requires_convergence_beside_other_checks(analyze, colum
     assert result.exit_code == code
 
 
+@pytest.mark.parametrize(("value", "code"), [(5, 0), ("nil", 3)])
+def test_a_key_without_a_recorded_write_passes_only_if_its_reads_agree(analyze, value, code):
+    log = f"1 a puts x 1 | 9 a gets x 1 | 9 b gets x 1 | 9.1 a gets y 5 | 9.1 b gets y {value}"
+    assert analyze(log).exit_code == code
+
+
+def test_final_reads_do_not_pass_for_a_replica_that_only_has_an_old_digest(analyze):
+    lines = {**LINES, "{process} hashes {digest}": "replica.state"}
+    log = "1 a hashes aa | 1 b hashes aa | 2 a adds k 1 | 9 a gets k 1 | 9 b gets k 1"
+    assert analyze(log, lines).exit_code == 0
+    assert analyze(f"{log} | 1 c hashes aa", lines).exit_code == 3
+
+
+@pytest.mark.parametrize("spelling", ["{{'{}', '{}'}}", "[{}, {}]", "[{} {}]", '["{}","{}"]'])
+def test_a_set_may_be_printed_in_any_order(analyze, spelling):
+    log = f"1 a adds s fig | 2 b adds s plum | 9 a gets s {spelling.format('fig', 'plum')}"
+    log += f" | 9 b gets s {spelling.format('plum', 'fig')}"
+    assert analyze(log, expect="eventual", checks=[DURABILITY]).exit_code == 0
+    assert "kiwi" in analyze(f"{log} | 3 a adds s kiwi")[DURABILITY].remark
+
+
 def test_long_results_are_shown_where_they_differ(analyze):
     text = "the-same-long-beginning-of-a-text-that-ends-on"
     log = f"1 a puts x {text}-friday | 1 b puts x {text}-monday"

@@ -114,13 +114,13 @@ def _list_values(outcomes: list[_Outcome]) -> str:
 
 def _describe_lack(lagging: _Outcome, other: _Outcome) -> str:
     """Returns a sentence on the members that set two long lists apart, if any do."""
-    from tracekit.checks.consistency.convergence.printed_values import parse_value
+    from tracekit.checks.consistency.convergence.printed_values import is_collection, parse_result
     from tracekit.checks.consistency.convergence.states.differences import describe_members
 
-    first = parse_value(lagging.text)
-    second = parse_value(other.text)
+    first = parse_result(lagging.text)
+    second = parse_result(other.text)
     is_long = max(len(lagging.text), len(other.text)) > WIDTH
-    if not (is_long and type(first) is tuple and type(second) is tuple):
+    if not (is_long and is_collection(first) and is_collection(second)):
         return ""
     clauses = list(describe_members(first, second, (lagging.replicas[0], other.replicas[0]), ""))
     return f" {', and '.join(clauses)}." if clauses else ""

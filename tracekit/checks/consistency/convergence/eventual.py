@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, unique
+from tracekit.base.arrays import Bool, combine_codes, unique
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration
 from tracekit.checks.consistency.client_check import judge_clients
@@ -46,6 +46,7 @@ NAME = "consistency.eventual"
 OBJECTS = ("counter", "set", "log")
 UPDATES = frozenset({*SET_CALLS, *COUNTING, "append", "insert", "remove"})
 """The models and the calls of counters, sets and lists."""
+HEARD = "replicas_heard"
 READ_EVERYWHERE = "read every key from every replica, after the settling time"
 
 
@@ -132,13 +133,16 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     by_reads = _judge_clients(execution, options) if _has_reads(execution) else CheckResult()
     reads_differ = bool(by_reads.facts.get("keys_that_differ"))
     by_states = judge_last_states(execution, reads_differ=reads_differ)
-    # Reads show values, which say more than digests do.
-    prefers_reads = "replica.digest" in execution.trace.whole and _has_reads(execution)
-    if by_states.violations_total and not (prefers_reads and by_reads.violations_total):
+    if by_states.violations_total and not by_reads.violations_total:
         return by_states
+    # Reads show values, which say more than digests do.
+    has_digests = "replica.digest" in execution.trace.whole
     if by_reads.violations_total or by_reads.suspected:
+        return by_states if by_states.violations_total and not has_digests else by_reads
+    is_each_read = by_reads.facts.get(HEARD, 0) >= by_states.facts.get(HEARD, 0)
+    if has_digests and by_reads.verdict is Verdict.HOLDS and is_each_read:
         return by_reads
-    return by_reads if prefers_reads and by_reads.verdict is Verdict.HOLDS else by_states
+    return by_states
 
 
 def _judge_clients(execution: Execution, options: Options) -> CheckResult:
@@ -299,7 +303,26 @@ def _why_not_covered(
 
         if unheard := why_unheard(history, final):
             return unheard, (READ_EVERYWHERE, SAY_IF_GONE)
+        if unwritten := _why_unwritten_keys_differ(history, final):
+            return unwritten, ("log every write, or start all replicas with the same values",)
     return _why_too_few_reads(history, final), ()
+
+
+def _why_unwritten_keys_differ(history: SessionHistory, final: FinalReads) -> list[Statement]:
+    """Without a write, nothing says when a key had to settle. But its reads should not differ."""
+    sessions = history.sessions
+    start = history.operations.start[sessions.operation]
+    is_late = (final.last_write < 0)[sessions.key] & (
+        start >= start[final.entry].min(initial=NEVER)
+    )
+    _, distinct = np.unique(
+        combine_codes(sessions.key[is_late], sessions.value[is_late]), return_index=True
+    )
+    differing = np.flatnonzero(np.bincount(sessions.key[is_late][distinct]) > 1)
+    if not len(differing):
+        return []
+    key = history.key_name(int(differing[0]))
+    return [Statement(Why.EVENTS_MISSING, f"the reads of {key} differ, but no write is recorded")]
 
 
 def _why_too_few_reads(history: SessionHistory, final: FinalReads) -> list[Statement]:
@@ -369,7 +392,7 @@ def _counts(final: FinalReads, disagreeing: list[int]) -> dict[str, Any]:
         "written_keys": int(final.judged.sum()),
         "keys_with_final_reads": int((final.judged & (replica_counts > 0)).sum()),
         "keys_that_differ": len(disagreeing),
-        "replicas_heard": len(unique(final.replica)),
+        HEARD: len(unique(final.replica)),
     }
 
 

@@ -267,7 +267,7 @@ def are_reads(operations: Operations) -> Bool:
 def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int64:
     """Gives lists with the same members the same code, for keys that are sets.
 
-    A key is a set if `add` was called on it.
+    A key is a set if `add` was called on it, or if the run says that its lists are sets.
 
     A recorder may list the members of a set in any order.
     """
@@ -277,11 +277,15 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     answers = operations.returned
     if f is None or f.texts is None or answers is None or answers.texts is None:
         return value
-    if operations.functions.isdisjoint(SET_CALLS):
+    calls = {*SET_CALLS}
+    unordered = history.execution.trace.get("replica.unordered")
+    if unordered is not None and (unordered.filled & (unordered.array != 0)).any():
+        calls |= {"append", "insert"}
+    if operations.functions.isdisjoint(calls):
         return value
-    from tracekit.checks.consistency.convergence.printed_values import Value, parse_value
+    from tracekit.checks.consistency.convergence.printed_values import Value, parse_result
 
-    adds = np.flatnonzero(isin(f.array, [f.code(name) for name in SET_CALLS]))
+    adds = np.flatnonzero(isin(f.array, [f.code(name) for name in calls]))
     set_keys = operations.keys[0][adds]
     of_sets = np.flatnonzero(isin(sessions.key[reads], set_keys) & (value > 0))
 
@@ -291,7 +295,7 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     codes = []
     for at in of_sets[first].tolist():
         response = answers.at(int(sessions.operation[reads[at]]))
-        members = parse_value(str(response), unordered=True)
+        members = parse_result(str(response), unordered=True)
         codes.append(code_of_members.setdefault(members, int(value[at])))
 
     normalized = value.copy()

@@ -16,7 +16,7 @@ from __future__ import annotations
 import re
 from collections.abc import Hashable, Iterator, Sequence
 from enum import Enum
-from typing import NamedTuple
+from typing import NamedTuple, TypeGuard
 
 Value = Hashable
 
@@ -84,9 +84,17 @@ def parse_value(text: str, *, unordered: bool = False) -> Value:
 
 
 def parse_result(text: str, *, unordered: bool = False) -> Value:
-    """Parses the argument or result of a call, so that it equals the same member of a state."""
+    """Parses the argument or result of a call, so that it equals the same member of a state.
+
+    A printed collection that is not JSON, such as ``{a, b}``, is recorded as a quoted string.
+    """
     is_quoted = len(text) > 1 and text[0] == text[-1] == '"'
-    return _unquote(text) if is_quoted else parse_value(text, unordered=unordered)
+    return parse_value(_unquote(text) if is_quoted else text, unordered=unordered)
+
+
+def is_collection(value: Value) -> TypeGuard[frozenset[Value] | tuple[Value, ...]]:
+    """Whether a value is a set, map or list, and not an `Entry` or a `Phrase`."""
+    return type(value) in (frozenset, tuple)
 
 
 def as_map(value: Value) -> dict[Value, Value] | None:

@@ -6,7 +6,13 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
 from tracekit.base.words import listed, shorten, shorten_apart
-from tracekit.checks.consistency.convergence.printed_values import Phrase, Value, as_map, show
+from tracekit.checks.consistency.convergence.printed_values import (
+    Phrase,
+    Value,
+    as_map,
+    is_collection,
+    show,
+)
 
 MAX_NAMED = 3
 """The most members that a clause names."""
@@ -25,8 +31,7 @@ def describe_difference(first: Value, second: Value, names: Names, key: str = ""
         pairs = [pair for pair in zip(first.parts, second.parts, strict=False) if len({*pair}) > 1]
         if len(first.parts) == len(second.parts) and len(pairs) == 1:
             return describe_difference(*pairs[0], names, key)
-    elif _is_collection(first) and _is_collection(second):
-        assert isinstance(first, frozenset | tuple) and isinstance(second, frozenset | tuple)
+    elif is_collection(first) and is_collection(second):
         first_map = as_map(first)
         second_map = as_map(second)
         if first_map is not None and second_map is not None:
@@ -51,10 +56,6 @@ def contrast(values: Sequence[Value]) -> list[str]:
 def _name_both(first: Value, second: Value, names: Names) -> str:
     own, other = shorten_apart([show(first), show(second)], WIDTH)
     return f"{own} at {names[0]}, but {other} at {names[1]}"
-
-
-def _is_collection(value: Value) -> bool:
-    return type(value) in (frozenset, tuple)
 
 
 def _describe_maps(

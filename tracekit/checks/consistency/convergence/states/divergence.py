@@ -18,7 +18,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
-from tracekit.checks.consistency.convergence.printed_values import Value
+from tracekit.checks.consistency.convergence.printed_values import Value, is_collection
 from tracekit.checks.consistency.convergence.states.differences import describe_difference
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.convergence.states.update_names import UpdateNames
@@ -232,9 +232,7 @@ class Divergences:
 def _keep_difference(value: Value, values: Sequence[Value]) -> Value:
     """Of a collection, keeps the members that only one of two values has."""
     first, second = values
-    if not all(type(one) in (frozenset, tuple) for one in (value, first, second)):
+    if not (is_collection(value) and is_collection(first) and is_collection(second)):
         return value
-    assert isinstance(value, frozenset | tuple)
-    assert isinstance(first, frozenset | tuple) and isinstance(second, frozenset | tuple)
     differing = set(first) ^ set(second)
     return frozenset(differing.intersection(value)) if differing else value
