@@ -18,8 +18,8 @@ from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.convergence.eventual import NAME as EVENTUAL
 from tracekit.checks.consistency.convergence.eventual import must_converge
 from tracekit.checks.consistency.convergence.final_reads import SETTLE
+from tracekit.checks.consistency.tally import OUT_OF_RANGE
 from tracekit.checks.durability.checks import NAME as DURABILITY
-from tracekit.checks.durability.marks import OUT_OF_RANGE
 from tracekit.checks.isolation.checks import default_level, on_request
 from tracekit.checks.rules.check import Check
 from tracekit.checks.rules.fields import domain_occurs

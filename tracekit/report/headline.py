@@ -16,7 +16,7 @@ from tracekit.analysis.verdicts.strength import OperationCount
 from tracekit.base.statements import facts_of
 from tracekit.base.words import count, listed
 from tracekit.checks.consistency.ladder import FAMILIES, implied
-from tracekit.report.measurements import examined
+from tracekit.report.measurements import DURABILITY, examined
 from tracekit.results import CUT_UNCHECKED, CheckResult, Verdict
 from tracekit.trace.run import PROGRESS
 
@@ -36,6 +36,7 @@ CHECK_NAMES = {
     "snapshot.consistent": "consistent snapshots",
 }  # fmt: skip
 TOTALS = "snapshot totals"
+LOSSES = "acknowledged updates may have been lost"
 BACKGROUND = ("clock", "channel")
 """Families that nearly every run has. They are named last."""
 PROGRESS_RULE = "The run does not get stuck, and no process dies for good."
@@ -93,7 +94,15 @@ def caveats(result: RunResult) -> str:
         properties = [name for name, _ in uncovered_raft_properties(result)]
         partial["raft"] += f", including {listed(properties)}" if properties else ""
     phrases = [about_stall(result), *partial.values(), *about_operations(result.operation_count)]
+    if describe_losses(result):
+        phrases.append(LOSSES)
     return "; ".join(filter(None, phrases))
+
+
+def describe_losses(result: RunResult) -> str:
+    """The remark on acknowledged updates that are missing, although no required check needs them."""
+    optional = (one for one in result.checks if one.check == DURABILITY and not one.required)
+    return next((one.remark for one in optional if one.violations or one.suspected), "")
 
 
 def _count_unchecked(result: RunResult) -> dict[str, int]:

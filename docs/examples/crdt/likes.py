@@ -10,7 +10,7 @@ import itertools
 import random
 import sys
 
-from pycrdt import Doc, Map
+from pycrdt import Array, Doc, Map
 
 NAMES = ("ann", "bob", "cat")
 LIKES = 58
@@ -26,8 +26,8 @@ class Replica:
         self.network = network
         self.bug = bug
         self.doc = Doc(client_id=NAMES.index(name) + 1)
-        self.counts = self.doc.get("counts", type=Map)
-        self.updates = self.doc.get("updates", type=Map)  # The ids of those that have taken effect.
+        self.likes = self.doc.get("likes", type=Array)  # Each like is the id of its update.
+        self.totals = self.doc.get("totals", type=Map)
         self.logged = set()
         self.numbers = itertools.count(1)
 
@@ -37,14 +37,16 @@ class Replica:
     def log(self, text):
         print(f"12:00:{self.network.now:06.3f} {self.name} {text}")
 
+    def count(self):
+        return int(self.totals.get("likes", 0)) if self.bug == "overwrite" else len(self.likes)
+
     def like(self):
         before = self.doc.get_state()
         update_id = f"{self.name}-{next(self.numbers)}"
         with self.doc.transaction():
-            # Of concurrent writes to one entry, only one survives.
-            entry = "all" if self.bug == "overwrite" else self.name
-            self.counts[entry] = self.counts.get(entry, 0) + 1
-            self.updates[update_id] = True
+            self.likes.append(update_id)
+            if self.bug == "overwrite":  # Of concurrent writes to one entry, only one survives.
+                self.totals["likes"] = self.count() + 1
         self.log("counts a like")
         self.log_deliveries()
         for peer in self.network.replicas:
@@ -57,12 +59,13 @@ class Replica:
         self.log_deliveries()
 
     def log_deliveries(self):
-        for update_id in sorted(set(self.updates) - self.logged):
-            self.logged.add(update_id)
-            self.log(f"applies {update_id}")
+        for update_id in self.likes:
+            if update_id not in self.logged:
+                self.logged.add(update_id)
+                self.log(f"applies {update_id}")
 
     def report(self):
-        self.log(f"shows {sum(self.counts.values()):.0f} likes")
+        self.log(f"shows {self.count()} likes")
 
 
 class Network:
@@ -86,7 +89,7 @@ class Network:
         for _ in range(LIKES):
             self.schedule(self.random.uniform(0, LOAD_S), self.random.choice(self.replicas).like)
         for second, replica in itertools.product(range(END_S + 1), self.replicas):
-            self.schedule(second, replica.report)
+            self.schedule(second + self.random.uniform(0, 0.1), replica.report)
         while self.steps:
             self.now, _, action, arguments = heapq.heappop(self.steps)
             if not action.__self__.is_hung():

@@ -33,6 +33,7 @@ look at whole histories:
 `reads_from/`          for those two, which write each read saw if values are written more than once
 `convergence/`         eventual and strong eventual consistency
 `staleness/`           how many versions, and how long, reads lag behind
+`durability`           whether acknowledged updates of sets, counters and queues are there in the end
 `tally`                the sentence that counts the lost writes which `tracekit.checks.durability` finds
 =====================  ==========================================================================================
 """

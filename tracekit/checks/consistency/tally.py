@@ -14,6 +14,8 @@ from tracekit.results import CheckResult, Violation
 LOST_WRITES = "lost-writes"
 ACKNOWLEDGED = "acknowledged writes"
 """The unit of what the check examines."""
+OUT_OF_RANGE = "out_of_range"
+"""The fact that no loss of updates explains a counter's value. It may not have started at 0."""
 
 
 def is_tally(violation: Violation) -> bool:

@@ -86,7 +86,7 @@ def durability(execution: Execution, options: Options) -> CheckResult:
 
         return judge_with_any_starts(judge_totals, execution, options)
     if not is_read_back(execution):
-        from tracekit.checks.durability.converging import judge_converging
+        from tracekit.checks.consistency.durability import judge_converging
 
         return judge_clients(
             NAME, partial(judge_with_any_starts, judge_converging), execution, options

@@ -7,8 +7,6 @@ from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.execution import Execution
 
 FINAL = "history.final"
-OUT_OF_RANGE = "out_of_range"
-"""The fact that no loss of updates explains a counter's value. It may not have started at 0."""
 MODELS = ("log", "queue", "register", "cas-register")
 
 

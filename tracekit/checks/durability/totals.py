@@ -39,7 +39,7 @@ from tracekit.checks.consistency.convergence.states.last_states import settle_su
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.doubts import doubts_of, excuse_violations, suspend
 from tracekit.checks.consistency.history import History, history_of
-from tracekit.checks.durability.marks import OUT_OF_RANGE
+from tracekit.checks.consistency.tally import OUT_OF_RANGE
 from tracekit.checks.rules import witness
 from tracekit.execution import Execution, Options
 from tracekit.history.models.objects import COUNTING

@@ -27,7 +27,7 @@ from tracekit.order.spans import find_instances
 from tracekit.registry import find_check
 from tracekit.report.accounts import describe_accounts, describe_totals
 from tracekit.report.ci.groups import find_test_failure
-from tracekit.report.headline import uncovered, verdict_line, warn_of_stall
+from tracekit.report.headline import LOSSES, describe_losses, uncovered, verdict_line, warn_of_stall
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
 from tracekit.report.html.arrows import pack_message_types
@@ -216,6 +216,8 @@ class Report:
         setbacks = [(self.warning, stall)]
         if self.has_failed_test:
             setbacks.append(("its test failed", stall))
+        if describe_losses(self.result):
+            setbacks.append((LOSSES, ""))
         if not self.warning:
             setbacks.append((warn_of_outage(self.result.outages), ""))
         summary = self.result.log_summary
@@ -424,8 +426,8 @@ class Report:
 
     @property
     def uncovered(self) -> list[str]:
-        """What a pass leaves out of Raft's properties or of a snapshot, and why."""
-        return uncovered(self.result)
+        """What a pass leaves out of Raft's properties or of a snapshot, or which updates it lacks."""
+        return [*uncovered(self.result), *filter(None, [describe_losses(self.result)])]
 
     @property
     def checked(self) -> list[overview.Checked]:

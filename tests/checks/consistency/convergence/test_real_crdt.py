@@ -26,7 +26,7 @@ def run(tmp_path, capsys, seed):
         path = tmp_path / "likes.log"
         path.write_text(capsys.readouterr().out)
         lines = tomllib.loads(blocks(GUIDE, "toml")[1])["lines"]
-        counts = {one.name: int(sum(one.counts.values())) for one in network.replicas}
+        counts = {one.name: one.count() for one in network.replicas}
         return tracekit.analyze(path, lines=lines, settle="3s", **options), counts
 
     return run
@@ -52,9 +52,11 @@ def test_a_silent_replica_is_named(run):
     assert "cat may have changed after its last state" in result[EVENTUAL].reasons[0]
 
 
-def test_a_read_modify_write_is_named_beside_the_pass(run):
+def test_a_read_modify_write_is_named_beside_the_pass(run, tmp_path):
     result, counts = run("overwrite", expect="eventual")
     assert result.exit_code == 0
     numbers = rf"holds {counts['ann']}, but .* add up to 58\. --check {DURABILITY} makes"
     assert re.search(numbers, result[DURABILITY].remark)
+    result.write_html(tmp_path / "likes.html")
+    assert "check, but acknowledged updates may" in (tmp_path / "likes.html").read_text("utf-8")
     assert run("overwrite", expect="eventual", checks=[DURABILITY])[0].exit_code == 1

@@ -4,7 +4,8 @@ It does not matter how late it arrives.
 
 Jepsen's workloads set-full, broadcast, g-set and g-counter promise this. Only final reads are
 judged: those that are marked or follow the settling time, or else the one that began last. The
-workload total-queue promises the same of a queue that is drained.
+workload total-queue promises the same of a queue that is drained. `tracekit.checks.durability`
+registers the check, and judges other objects.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from tracekit.checks.consistency.findings import Broken, broken_by
 from tracekit.checks.consistency.history import GIVE_SKEW, converging, either, history_of
 from tracekit.checks.consistency.initial import assumed_empty
 from tracekit.checks.consistency.subhistories import Subhistories, each_key, split_by_key
-from tracekit.checks.durability.marks import OUT_OF_RANGE
+from tracekit.checks.consistency.tally import OUT_OF_RANGE
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.models import ABSENT, UNANSWERED, why_none
 from tracekit.history.operations import BEGINNING, NEVER
