@@ -40,8 +40,8 @@ class Check:
         not declared.
     on_request: most systems break the rule by design, so it runs only if it is required, or with
         ``--all``.
-    superseded: whether a more specific check covers the run. This one then runs only if it is named
-        or claimed.
+    superseded: whether a more specific check covers the run. This one then runs only if it is named,
+        expected or claimed.
     """
 
     name: str
