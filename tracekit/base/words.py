@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
+import operator
 import re
 import textwrap
 import unicodedata
 from collections.abc import Callable, Container, Sequence
-from itertools import pairwise
-from os.path import commonprefix
+from itertools import pairwise, takewhile
 from typing import Any
 
 SHOWN = 120
@@ -185,7 +185,8 @@ def shorten_apart(texts: Sequence[str], width: int) -> list[str]:
     shared = dict.fromkeys(texts, 0)
     for pair in pairwise(sorted(shared)):
         if max(map(len, pair)) > width:
-            length = len(commonprefix(pair))  # noqa: RUF071 (these are not paths)
+            is_same = map(operator.eq, *pair)
+            length = sum(takewhile(bool, is_same))
             shared.update({text: max(shared[text], length) for text in pair})
 
     def show(text: str) -> str:
