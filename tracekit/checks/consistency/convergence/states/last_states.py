@@ -17,7 +17,7 @@ from tracekit.checks.consistency.convergence.printed_values import is_torn
 from tracekit.checks.consistency.convergence.states.divergence import Divergences
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.convergence.states.settling import LastStates, Settling
-from tracekit.checks.consistency.convergence.states.silent import find_silent
+from tracekit.checks.consistency.convergence.states.silent import find_silent, is_contradicted
 from tracekit.checks.rules.facts import first_difference
 from tracekit.checks.rules.incomplete import Scope
 from tracekit.checks.rules.picture_table import MAX_SIZE, PictureTable
@@ -51,7 +51,7 @@ def judge_last_states(execution: Execution, *, reads_differ: bool) -> CheckResul
 
     comparison = _Comparison(replicas)
     result = judge_finding(replicas, comparison.finding(), SCOPE)
-    if result.verdict is Verdict.HOLDS and reads_differ and comparison.settling.is_read_later():
+    if result.verdict is Verdict.HOLDS and reads_differ and is_contradicted(comparison.settling):
         why = "the replicas' last states agree, but clients still read different values"
         return replace(
             result, reasons=(Statement(Why.NOT_SETTLED, why),), tried=(RECORD_AT_THE_END,)

@@ -111,11 +111,6 @@ class Settling:
         is_answered = self._by_key(key, rank)[key] >= last_write
         return (rank >= last_write) | (self.has_every_change & is_answered)
 
-    def is_read_later(self) -> bool:
-        """Whether a client may have got a response after one of the last states."""
-        responses = self.rank[self.replicas.kind(Kind.OK)]
-        return bool((responses >= self.rank[self.last.at].min()).any())
-
     def lasting_fault(self) -> int | None:
         """The row of a fault that is never repaired, and may keep the replicas apart."""
         at = self._faults[order_by(self.rank[self._faults])]

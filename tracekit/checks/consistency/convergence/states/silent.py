@@ -1,4 +1,4 @@
-"""Finds the replicas that record no state, and whose reads do not make up for that."""
+"""Holds clients' reads against the last states: a read may stand in for one, or contradict it."""
 
 from __future__ import annotations
 
@@ -24,6 +24,30 @@ def find_silent(settling: Settling, gone: set[str]) -> list[str]:
     if silent and len(replicas.execution.operations):
         silent -= _find_agreeing_readers(settling, recorders - gone)
     return sorted(silent)
+
+
+def is_contradicted(settling: Settling) -> bool:
+    """Whether a read that may follow a last state has a value that the states do not show."""
+    replicas = settling.replicas
+    history = replicas.execution.derive(history_of)
+    operations = history.operations
+    reads, _, _ = find_last_reads(history)
+    reads = reads[operations.outcome[reads] == Outcome.OK]
+    rank = settling.rank[replicas.positions[operations.completion[reads]]]
+    held = _collect_held_values(settling)
+    for read in reads[rank >= settling.rank[settling.last.at].min()].tolist():
+        value = parse_result(history.answer(read), unordered=replicas.is_unordered)
+        if value not in held[operations.keys[0][read]]:
+            return True
+    return False
+
+
+def _collect_held_values(settling: Settling) -> defaultdict[int, set[Value]]:
+    """Returns each key's value in one of the last states, as far as they show it."""
+    held = defaultdict[int, set[Value]](set)
+    for _, key, value in settling.replicas.list_values(settling.last.first("key").at):
+        held[key].add(value)
+    return held
 
 
 def _list_replicas(replicas: Replicas, recorders: set[str]) -> set[str]:
@@ -57,9 +81,7 @@ def _find_agreeing_readers(settling: Settling, recorders: set[str]) -> set[str]:
 
     reads, served_by, names = find_last_reads(history)
     is_late = rank[reads] >= last_write[key_of[reads]]
-    agreed = defaultdict[int, set[Value]](set)
-    for _, key, value in replicas.list_values(settling.last.first("key").at):
-        agreed[key].add(value)
+    agreed = _collect_held_values(settling)
 
     results: list[tuple[str, int, Value]] = []
     late_readers = set()
