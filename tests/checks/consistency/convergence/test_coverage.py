@@ -164,6 +164,29 @@ def test_a_set_may_be_printed_in_any_order(analyze, spelling):
     assert "kiwi" in analyze(f"{log} | 3 a adds s kiwi")[DURABILITY].remark
 
 
+@pytest.mark.parametrize(("last_read", "code"), [("a gets k 2", 0), ("b gets k 1", 3)])
+def test_only_a_later_read_of_another_value_outweighs_equal_states(analyze, last_read, code):
+    log = "1 a adds k 1 | 2 b adds k 1 | 2.1 b gets k 1 | 3 a gets k 2 | 9 a holds 2 | 9 b holds 2"
+    assert analyze(f"{log} | 9.1 {last_read}", settles=False).exit_code == code
+
+
+@pytest.mark.parametrize(("second", "code"), [(7, 3), (1, 1)])
+def test_a_guessed_table_is_accused_only_if_its_replicas_differ(tmp_path, second, code):
+    rows = ["0,r1,write,x,1", "20,r2,read,x,1", "9000,r1,read,x,7", f"9001,r2,read,x,{second}"]
+    path = tmp_path / "run.csv"
+    path.write_text("\n".join(["time_ms,replica,op,key,value", *rows, ""]))
+    assert tracekit.analyze(path, expect="eventual", settle="2s").exit_code == code
+
+
+def test_a_silent_server_is_still_named_once_the_metadata_is_gone(write, tmp_path):
+    log = f"{STALE} | 9.2 other asks a for x: 2"
+    frame = tracekit.read_trace(write(log), lines=LINES).to_pandas()
+    frame.attrs = {}
+    frame.to_csv(tmp_path / "saved.csv", index=False)
+    result = tracekit.analyze(tmp_path / "saved.csv", expect="eventual", settle="2s")
+    assert "no final read from c" in result[EVENTUAL].reasons[0]
+
+
 def test_long_results_are_shown_where_they_differ(analyze):
     text = "the-same-long-beginning-of-a-text-that-ends-on"
     log = f"1 a puts x {text}-friday | 1 b puts x {text}-monday"

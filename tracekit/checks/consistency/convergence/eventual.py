@@ -24,6 +24,7 @@ from tracekit.checks.consistency.convergence.final_reads import (
     with_clock,
     without_disturbed,
 )
+from tracekit.checks.consistency.doubts import suspend
 from tracekit.checks.consistency.history import History, history_of, transactional
 from tracekit.checks.consistency.missing_starts import judge_with_any_starts, with_starts
 from tracekit.checks.consistency.session_history import (
@@ -46,6 +47,7 @@ NAME = "consistency.eventual"
 OBJECTS = ("counter", "set", "log")
 UPDATES = frozenset({*SET_CALLS, *COUNTING, "append", "insert", "remove"})
 """The models and the calls of counters, sets and lists."""
+DIFFER = "replicas-differ"
 HEARD = "replicas_heard"
 READ_EVERYWHERE = "read every key from every replica, after the settling time"
 
@@ -172,7 +174,12 @@ def _judge_as_instants(execution: Execution, options: Options) -> CheckResult:
     """A replica's own line says what it held at that time, however long the client had waited."""
     result = _judge_final_reads(with_starts(execution, longest=False), options)
     instants = Statement(Assumed.SESSIONS, "each replica logs a call when it serves it (assumed)")
-    return replace(result, rests_on=(*result.rests_on, instants))
+    result = replace(result, rests_on=(*result.rests_on, instants))
+    if result.violations and all(one.anomaly != DIFFER for one in result.violations):
+        # Replicas that agree have converged, and a guessed table may lack the write that they hold.
+        excuse = "But they agree, and the log may lack a write, which would explain it."
+        return suspend(result, Statement(Why.EVENTS_MISSING, excuse), ())
+    return result
 
 
 def _read_as_registers(execution: Execution) -> Execution:

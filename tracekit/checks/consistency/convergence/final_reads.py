@@ -12,7 +12,6 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import duration
 from tracekit.checks.consistency.session_history import SessionHistory
-from tracekit.checks.rules.gaps import logging_of
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, client_rows
 from tracekit.history.sessions import READS, UNWRITTEN
@@ -304,9 +303,8 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
 
 
 def name_servers(trace: Trace) -> str:
-    """Returns the column that says who served a call. In a template, ``{server}`` does too."""
-    is_short = logging_of(trace).has_templates and "replica.server" not in trace
-    return "server" if is_short else "replica.server"
+    """Returns the column that says who served a call. A template's ``{server}`` does too."""
+    return "replica.server" if "replica.server" in trace else "server"
 
 
 def count_replicas(history: SessionHistory) -> int:
