@@ -85,8 +85,8 @@ export class Report {
       button("time", () => this.setAxis("time"), { "data-axis": "time", title: `Place events by ${data.time.label} (t)` }),
       button("fit", () => this.viewport?.fit(), { title: "Zoom to the story (f)" }), button("whole run", () => this.viewport?.whole(), { title: "Zoom out to the whole run (w)" }),
       button("cut", () => this.navigation.toggleCut(), { title: "Show the cursor as a cut, which can be dragged in each lane (x)" }),
-      this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport), { title: "Save the diagram as an image" }),
-      button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "Save the diagram as an image" }),
+      this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport, this.frame), { title: "Save the diagram as an image" }),
+      button("SVG", () => this.viewport && saveSvg(name(), this.viewport, this.frame), { title: "Save the diagram as an image" }),
       button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "Save the events in view as a tracekit trace" }));
     this.legend = new LaneLegend(() => {
       this.viewport?.paint();
