@@ -87,6 +87,23 @@ class Result(RunResult):
 
         return find_snapshot(self, id).to_cut(self.require_execution())
 
+    def linearization(self, key: int | str | None = None) -> pd.DataFrame:
+        """One order of a key's operations that explains every response, as a frame.
+
+        It is computed now, and replayed through the model and against the calls' times. Each row is
+        a call that takes effect, indexed by its first event. The columns are ``client``, ``f``,
+        ``argument``, ``result``, ``outcome``, ``start``, ``point``, ``end``, and the ``state`` after
+        the call. The times are those of the column ``attrs["clock"]``. A point is later than its end
+        only within the declared skew.
+
+        key: may be left out if there is only one.
+
+        Raises TracekitError TK320 if the key has no such order, or none is found within the budget.
+        """
+        from tracekit.report.figures.linearization import linearization_frame
+
+        return linearization_frame(self, key)
+
     def plot(
         self,
         violation: Violation | int | None = None,

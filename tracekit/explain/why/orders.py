@@ -14,6 +14,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.words import shorten
 from tracekit.checks.consistency.corrected_clocks import correct_clocks
 from tracekit.checks.consistency.findings import Findings
 from tracekit.checks.consistency.history import history_of
@@ -24,6 +25,7 @@ from tracekit.checks.consistency.linearizability import (
     skewed,
 )
 from tracekit.checks.consistency.linearizability.check import find_unclear
+from tracekit.checks.consistency.linearizability.picture import place_points
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.linearizability.search.timeline import previous
 from tracekit.checks.consistency.linearizability.search.transitions import STEPS_PER_CALL
@@ -36,12 +38,14 @@ from tracekit.checks.consistency.subhistories import (
     split_by_key,
 )
 from tracekit.execution import Budget, Execution
-from tracekit.history.models import ANY, COMPUTED
+from tracekit.history.models import ANY, COMPUTED, Values
 from tracekit.history.models.alarm import OutOfTime
-from tracekit.history.operations import NEVER
+from tracekit.history.operations import BEGINNING, NEVER
 
 STEPS_PER_ENTRY = 400
 """The budget steps for following and replaying one operation in Python."""
+MAX_STATE = 60
+"""Longer states are shortened."""
 
 
 @immutable
@@ -68,6 +72,32 @@ class Linearization:
     def operations(self) -> memoryview:
         """The operation at each position."""
         return _as_integers(self.part.actions.operation)
+
+    @cached_property
+    def points(self) -> Int64:
+        """Shape (k,): when each operation takes effect.
+
+        A point is later than its response only if the order needs the skew that the clocks may have.
+        """
+        actions = self.part.actions
+        last_time = np.where(actions.end == NEVER, actions.start, actions.end).max(
+            initial=BEGINNING
+        )
+        return place_points(actions.start, np.minimum(actions.end, last_time))
+
+    def describe_state(self, position: int) -> str:
+        """The state before a position. It is empty where the model keeps only a part of the state."""
+        values = self.part.actions.values
+        code = int(self.states[position])
+        choice = self.part.history.choice_or_default
+        if isinstance(values, Values):
+            return "" if code in values.unseen else shorten(values.text(code), MAX_STATE)
+        partial = (
+            choice.specification is None or choice.specification.narrow or choice.initial == "any"
+        )
+        if partial or choice.model.name in ("unique-ids", "bank", "echo"):
+            return ""
+        return shorten(values.text(code), MAX_STATE)
 
     @cached_property
     def _by_operation(self) -> tuple[memoryview, memoryview]:
@@ -131,7 +161,7 @@ def linearize(
                 continue
             else:
                 end = min(until[key], int(part.history.operations.end[broken.breaks]) - 1)
-                linearization = _find(_prefix(part, end), None, True, budget)
+                linearization = _find(prefix(part, end), None, True, budget)
             if linearization is not None:
                 linearizations[key] = linearization
     return linearizations
@@ -152,7 +182,7 @@ def _affordable(subhistories: Subhistories, keys: Bool, budget: Budget) -> Bool:
     return keys
 
 
-def _prefix(part: Subhistories, end: int) -> Subhistories:
+def prefix(part: Subhistories, end: int) -> Subhistories:
     """The operations that had started by some time.
 
     Those that were still open need not take effect.

@@ -71,29 +71,18 @@ class SessionCertificate:
 
         None if nothing can be said.
         """
-        low, high = np.searchsorted(
-            self._operations, np.array([operation, operation + 1], self._operations.dtype)
-        )
-        read = next(
-            (
-                entry
-                for entry in self._by_operation[low:high].tolist()
-                if not self.sessions.write[entry]
-            ),
-            None,
-        )
+        read = self._find_read(operation)
         if read is None:
             return (
                 f"This model constrains only the values that reads return. {RULES[self.check]}",
             ), ()
 
-        position = self._order_for(operation)
-        writes = self._writes_of(int(self.sessions.key[read]))
-        source = self._source(read, writes, position)
+        source = self.find_source(read)
         if source is None:
             return None
 
-        missed = self._missed(operation, source, writes)
+        position = self._order_for(operation)
+        missed = self._missed(operation, source, self._writes_of(int(self.sessions.key[read])))
         sentences = [*self._about_source(operation, source, position)]
         sentences += [self._why_missed(write, operation, source, position) for write in missed]
         if "omitted" in self.certificate:
@@ -104,6 +93,12 @@ class SessionCertificate:
         shown = [one for one in (source, *missed, operation) if one in position]
         order = tuple(map(self.phrases.step, sorted(set(shown), key=position.__getitem__)))
         return (*sentences, RULES[self.check]), order if len(order) > 1 else ()
+
+    def _find_read(self, operation: int) -> int | None:
+        bounds = np.array([operation, operation + 1], self._operations.dtype)
+        low, high = np.searchsorted(self._operations, bounds)
+        entries: list[int] = self._by_operation[low:high].tolist()
+        return next((entry for entry in entries if not self.sessions.write[entry]), None)
 
     @cached_property
     def _named(self) -> dict[str, int]:
@@ -141,7 +136,7 @@ class SessionCertificate:
         low, high = np.searchsorted(keys, [key, key + 1])
         return operations[low:high]
 
-    def _source(self, read: int, writes: Int64, position: dict[int, int]) -> int | None:
+    def find_source(self, read: int) -> int | None:
         """The operation whose value a read returned, or `INITIAL`.
 
         The result is None if the certificate does not say.
@@ -154,11 +149,12 @@ class SessionCertificate:
         event = self.history.event(operation)
         if event in matched:
             return INITIAL if matched[event] is None else self._named[matched[event]]
+        position = self._order_for(operation)
         if self.certificate.get("kind") != "sequence" or operation not in position:
             return None
         earlier = [
             write
-            for write in writes.tolist()
+            for write in self._writes_of(int(self.sessions.key[read])).tolist()
             if position.get(write, len(self.sessions)) < position[operation]
         ]
         return max(earlier, key=position.__getitem__, default=INITIAL)

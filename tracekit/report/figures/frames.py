@@ -60,13 +60,14 @@ def events_frame(trace: Trace, events: Any = None) -> pd.DataFrame:
     if "value" in frame and frame["value"].dtype == "category":
         texts = frame["value"].cat.remove_unused_categories().cat
         # The code of an absent value is -1, which selects the final NaN.
-        values = np.fromiter([*map(_decode, texts.categories), np.nan], object)
+        values = np.fromiter([*map(decode, texts.categories), np.nan], object)
         frame["value"] = pd.Series(values[texts.codes], frame.index, object)
         frame.attrs[DECODED] = "true"
     return frame
 
 
-def _decode(text: str) -> Any:
+def decode(text: str) -> Any:
+    """Returns the value of some JSON. Anything else stays a string."""
     try:
         return exact_json.loads(text)
     except (ValueError, RecursionError):
@@ -104,7 +105,7 @@ class _TypedState(GlobalState):
         if assignment is None or series.values.index[assignment] < 0:
             return None
         value = series.values.column.at(int(series.values.index[assignment]))
-        return _decode(value) if series.name == "value" and isinstance(value, str) else value
+        return decode(value) if series.name == "value" and isinstance(value, str) else value
 
 
 def state_frame(execution: Execution, at: int | str | Cut) -> pd.DataFrame:

@@ -38,7 +38,7 @@ from tracekit.report.html.charts import charts_as_json
 from tracekit.report.html.clocks import choose_clock
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.findings import (
-    draw_healthy_replicas,
+    draw_pass,
     find_undecided_range,
     pack_difference,
     pack_finding,
@@ -561,19 +561,19 @@ class Report:
         return findings
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
-        """The whole run, in the form of a finding: its leaders, snapshot, replicas or clocks."""
+        """The whole run, in the form of a finding: its leaders, snapshot, history or clocks."""
         is_healthy = self.result.verdict is Verdict.HOLDS and not self.timeline
         if self.timeline or self.leaders:
-            picture = (
+            leaders = (
                 leaders_picture(self.leaders.check.facts, self.execution) if self.leaders else {}
             )
-            overview = pack_story("holds", False, [], picture | (self.timeline or {}), columns)
+            overview = pack_story("holds", False, [], leaders | (self.timeline or {}), columns)
             return overview | {"healthy": is_healthy}
         if self.snapshot:
             return pack_finding(self.snapshot, columns)
-        values = draw_healthy_replicas(self.result.checks, columns) if is_healthy else None
+        picture = draw_pass(self.result.checks, self._checked, columns) if is_healthy else None
         clock = choose_clock(self.result.checks, columns.trace)
-        return pack_story("holds", False, [], values, columns) | {
+        return pack_story("holds", False, [], picture, columns) | {
             "clock": clock,
             "healthy": is_healthy,
         }

@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from tracekit.base.statements import code_of, facts_of
+from tracekit.checks.consistency.ladder import LINEARIZABLE, RELATED, in_turn
+from tracekit.execution import Execution
 from tracekit.report.html.arrows import add_story_arrows
 from tracekit.report.html.article import Article
 from tracekit.report.html.clocks import describe_clock
@@ -19,6 +21,7 @@ if TYPE_CHECKING:
     from tracekit.report.html.values import ValueHistories
 
 CONVERGENCE = {"consistency.eventual", "consistency.strong-eventual"}
+SESSION_MODELS = {name for name in RELATED if not name.startswith("isolation.")} - {LINEARIZABLE}
 
 
 def pack_difference(divergence: Divergence, side: int, columns: Columns) -> dict[str, Any]:
@@ -57,10 +60,22 @@ def pack_finding(article: Article, columns: Columns) -> dict[str, Any]:
     return finding
 
 
-def draw_healthy_replicas(checks: Sequence[CheckResult], columns: Columns) -> dict[str, Any] | None:
-    """Returns the picture of a key's values, unless the run must keep a stronger model."""
-    models = {one.check for one in checks if one.required and one.check.startswith("consistency.")}
-    return _trace_values(columns).draw_busiest() if models and models <= CONVERGENCE else None
+def draw_pass(
+    checks: Sequence[CheckResult], execution: Execution, columns: Columns
+) -> dict[str, Any] | None:
+    """Returns the picture of why the strongest consistency model that a run must keep holds."""
+    held = {one.check: one for one in checks if one.required and one.verdict is Verdict.HOLDS}
+    is_whole = execution.trace.outline is None
+    if is_whole and LINEARIZABLE in held:
+        from tracekit.report.html.linearizations import draw_linearizations
+
+        return execution.derive(draw_linearizations)
+    of_sessions = [name for name in in_turn(RELATED & held.keys()) if name in SESSION_MODELS]
+    if is_whole and of_sessions:
+        from tracekit.report.html.sessions import draw_sessions
+
+        return draw_sessions(execution, held[of_sessions[0]], checks)
+    return _trace_values(columns).draw_convergence() if CONVERGENCE & held.keys() else None
 
 
 def _trace_values(columns: Columns) -> ValueHistories:

@@ -39,6 +39,8 @@ from tracekit.trace.trace import Trace
 MAX_RECORDS = 12
 MAX_REPLICAS = 7
 MAX_FAULTS = 3
+MAX_TRIED = 5
+"""How many keys are tried for the picture of a run that holds."""
 GAP = -1
 """In place of a record: the column that stands for those that are left out."""
 UNSEEN = -2
@@ -90,10 +92,15 @@ class ValueHistories:
         rows = self.numbering.rows[unique(self.numbering.position[concat(rows, step_rows)])]
         return _History(self, name, rows, np.flatnonzero(isin(rows, step_rows))).draw()
 
-    def draw_busiest(self) -> dict[str, Any] | None:
-        """Returns the picture of a run that holds: the longest disagreement on its busiest key."""
-        keys = self.key.array[~self.is_reset]
-        return self.draw(self.key.text(int(np.bincount(keys).argmax())), []) if len(keys) else None
+    def draw_convergence(self) -> dict[str, Any] | None:
+        """Returns the picture of a run that holds: its busiest key on which the replicas agree.
+
+        The records of a key may end before the last update has reached every replica.
+        """
+        sizes = np.bincount(self.key.array[~self.is_reset])
+        busiest = [key for key in order_by(-sizes)[:MAX_TRIED].tolist() if sizes[key]]
+        pictures = (self.draw(self.key.text(key), []) for key in busiest)
+        return next((one for one in pictures if one and one["ends_agreed"]), None)
 
 
 class _History:
@@ -170,10 +177,14 @@ class _History:
             ],
             "faults": list(self._locate_faults(columns))[:MAX_FAULTS],
             "total": len(self.rows),
+            "ends_agreed": not len(self.steps) and verdicts[-1] == "agree",
         }
 
     def _choose_records(self) -> Int64:
-        """Returns the records nearest to the steps, and to where the replicas part and agree."""
+        """Returns the records nearest to the steps, and to where the replicas part and agree.
+
+        Without steps, they end where the replicas agree for good.
+        """
         count = len(self.rows)
         held = self.value.array[np.maximum(self.source, 0)]
         differ = (held != held[0]).any(axis=0) & (self.source >= 0).all(axis=0)
@@ -185,7 +196,8 @@ class _History:
         longest = ends[order_by(position[ends[:, 0]] - position[ends[:, 1]])[:1]]
         calls = map(self.run.names.find_call, self.rows[self.steps].tolist())
         causes = np.flatnonzero(isin(self.rows, [row for row in calls if row is not None]))
-        anchors = np.concatenate([self.steps, causes, longest.ravel()])
+        last = self.steps if len(self.steps) else ends[-1:].ravel()
+        anchors = unique(np.concatenate([last, causes, longest.ravel()]))
         return _find_nearest(anchors if len(anchors) else np.array([count - 1]), count)
 
     def _look_up(self, latest: Int64, at: int) -> int:

@@ -49,8 +49,8 @@ def operations_around(
     begun = begun[order_by(actions.start[begun])]
     latest = begun[1 - MAX_CERTIFIED :]
     order, values = _linearize_others(part, latest, until, len(begun) >= MAX_CERTIFIED, budget)
-    times = _points(part, order, until)
-    points = dict(zip(order.tolist(), times, strict=True))
+    times = place_points(actions.start[order], np.minimum(actions.end[order], until))
+    points = dict(zip(order.tolist(), times.tolist(), strict=True))
 
     with_culprit = concat(begun, culprit)
     by_start = with_culprit[order_by(actions.start[with_culprit])]
@@ -141,23 +141,21 @@ def _linearize_others(
     return order, values
 
 
-def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
-    """Rising linearization points within the operations' intervals.
+def place_points(start: Int64, end: Int64) -> Int64:
+    """Returns linearization points that never fall, for operations that are in order.
 
-    Operations that share a gap are spread evenly.
+    Operations that share a gap are spread evenly. One without a start takes effect as late as it can.
     """
-    actions = part.actions
-    if not len(order):
-        return []
-    start = actions.start[order]
-    end = np.minimum(actions.end[order], until)
-    earliest = np.maximum.accumulate(np.where(start == BEGINNING, end, start))
-    latest = np.maximum(np.minimum.accumulate(end[::-1])[::-1], earliest)
+    deadline = np.minimum.accumulate(end[::-1])[::-1]
+    earliest = np.maximum.accumulate(np.where(start == BEGINNING, deadline, start))
+    latest = np.maximum(deadline, earliest)
+
     first = np.flatnonzero(concat(True, (np.diff(earliest) != 0) | (np.diff(latest) != 0)))
-    sharing = np.repeat(np.diff(concat(first, len(order))), np.diff(concat(first, len(order))))
-    turn = np.arange(len(order)) - np.repeat(first, np.diff(concat(first, len(order)))) + 1
-    points = earliest + ((latest - earliest) * (turn / (sharing + 1))).astype(np.int64)
-    rising: list[int] = np.minimum(np.maximum.accumulate(points), latest).tolist()
+    sizes = np.diff(concat(first, len(start)))
+    turn = np.arange(len(start)) - np.repeat(first, sizes) + 1
+    share = turn / (np.repeat(sizes, sizes) + 1)
+    points = earliest + ((latest - earliest) * share).astype(np.int64)
+    rising: Int64 = np.minimum(np.maximum.accumulate(points), latest)
     return rising
 
 

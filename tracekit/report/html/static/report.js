@@ -59,6 +59,8 @@ export class Report {
   listed = "";
   /** The order or job that the article of ids shows, if that is open. */
   shownId = "";
+  /** What the user has chosen within the picture, such as its key. */
+  choice = new URLSearchParams();
 
   /** @param {any} data @param {HTMLElement} root @param {Record<string, (moment: any, data: any) => Node>} pictures @param {() => void} changed
    * @param {number} served how many consecutive events the server provides; 0 without a server */
@@ -264,6 +266,7 @@ export class Report {
       this.finding = run.ids.asFinding(this.shownId, run.events);
       markId(this.article, this.shownId);
     }
+    this.choice = new URLSearchParams([...view].filter(([name]) => ["key", "from"].includes(name)));
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
     viewport.nearby = this.finding.around ?? [];
     viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
@@ -339,6 +342,8 @@ export class Report {
     };
     const data = { step, stepsAt, proven: finding.verdict !== "unknown", ...this.frame.measureRoom(), phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
       ids: run.ids,
+      choice: this.choice,
+      changed: this.changed,
       isUnfolded: this.viewport?.isUnfolded,
       drawFoldButton: (/** @type {number} */ count) => this.#drawFoldButton(count),
       choose: (/** @type {string} */ name) => this.navigation.pick(name),
@@ -504,7 +509,7 @@ export class Report {
   /** The view state that the URL holds besides the article. */
   view() {
     const { run, viewport } = /** @type {any} */ (this);
-    const view = new URLSearchParams();
+    const view = new URLSearchParams(this.choice);
     if (!run || !viewport || !this.finding) return view;
     if (this.shownId) view.set("id", this.shownId);
     this.navigation.save(view);

@@ -24,22 +24,39 @@ const HELP = "Time runs to the right, not to scale. The values and the ticks sho
 
 /** @param {Moment} given @param {Data} data */
 export function draw(given, data) {
-  const { theme, events, stepsAt } = data;
   const moment = fromZero(given);
   const { operations, states } = moment;
+  const notes = [
+    states.length > 0 && "The values are those of one order that explains the other responses.",
+    moment.total > operations.length && `${operations.length} of ${plural(moment.total, "operation")} are shown.`];
+  return el("figure", { class: "leading", "data-tab": "History", "data-help": HELP },
+    el("figcaption", {}, "What happened to ", traced(moment.object), el("span", {}, [describeStarts(operations, data), ...notes].filter(Boolean).join(" "))),
+    drawHistory(moment, data));
+}
+
+/** Says so if the starts of the calls are assumed. @param {Operation[]} operations @param {Data} data */
+export function describeStarts(operations, { events }) {
+  const isUnstarted = operations.some(({ event }) => [OK, FAIL].includes(events.kind[events.find(event)]) && !events.partner.has(events.find(event)));
+  return isUnstarted && !events.part && "Only responses were recorded, so the start of each call is assumed.";
+}
+
+/** Returns the drawing and its legend. Without a wrong operation, a line leads through the points. @param {Moment} moment @param {Data} data */
+export function drawHistory(moment, data) {
+  const { theme, events, stepsAt } = data;
+  const { operations, states } = moment;
+  const holds = !operations.some(({ wrong }) => wrong);
   const clients = [...new Set(operations.map((operation) => operation.client))].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const font = `12px ${theme.sans}`;
   const left = 20 + Math.min(150, Math.max(...["value", ...clients].map((name) => widthOf(shortened(name, 18), `600 12px ${theme.mono}`))));
   const width = Math.max(data.width, left + 200, left + STEP * 1.5 * operations.length);
   const right = width - 10;
-  const { x, gaps } = scale(operations, left, right);
-  const inStory = new Set(operations.filter(({ wrong, event }) => wrong || stepsAt(event).length).map(({ client }) => client));
+  const { x, gaps } = scale(operations, left, right, holds);
+  const inStory = new Set(operations.filter(({ wrong, event }) => holds || wrong || stepsAt(event).length).map(({ client }) => client));
   const others = clients.filter((client) => !inStory.has(client));
-  const unfolded = [...clients.filter((client) => inStory.has(client)), ...others].map((client) => ({
-    client,
-    bars: placeBars(operations.filter((operation) => operation.client === client), x, left, right, font, moment),
-    isFolded: false,
-  }));
+  const unfolded = [...clients.filter((client) => inStory.has(client)), ...others].flatMap((client) => {
+    const own = operations.filter((operation) => operation.client === client);
+    return (holds ? splitIntoTracks(own) : [own]).map((track) => ({ client, bars: placeBars(track, x, left, right, font, moment), isFolded: false }));
+  });
   const [top, limit] = [states.length ? TOP : 0, data.height - 22];
   const allFit = unfolded.reduce((sum, row) => sum + measureRow(row), top) <= limit;
   const unplaced = unfolded.map((row) => ({ ...row, isFolded: !allFit && !inStory.has(row.client) && !data.isUnfolded }));
@@ -58,19 +75,32 @@ export function draw(given, data) {
     rows.map(({ client, y, isFolded }) => svg("g", { class: isFolded && "folded" }, svg("line", { x1: left, x2: width, y1: y, y2: y }), svg("text", { class: "name", x: 4, y: y + 4 }, shortened(client, 18)))),
     rows.map(({ bars, y }) => bars.filter(({ operation }) => operation.wrong).map(({ from, to }) =>
       svg("rect", { class: "limit", x: from, y: 0, width: states.length ? Math.max(4, to - from) : 4, height: states.length ? y : height }))),
+    holds && drawOrder(rows, x),
     rows.map((row) => svg("g", { class: row.isFolded && "folded" }, row.bars.map((placed) => bar(placed, row, x, data.choose)))),
     rows.map((row) => drawBadges(row, data)));
-  const unstarted = operations.some(({ event }) => [OK, FAIL].includes(events.kind[events.find(event)]) && !events.partner.has(events.find(event))) && !events.part;
-  const notes = [
-    unstarted && "Only responses were recorded, so the start of each call is assumed.",
-    states.length > 0 && "The values are those of one order that explains the other responses.",
-    moment.total > operations.length && `${operations.length} of ${plural(moment.total, "operation")} are shown.`];
-  const symbols = ["wrong", operations.some(({ end }) => end !== null) && "operation", operations.some(({ end }) => end === null) && "open", operations.some(({ point }) => point !== null) && "point"];
+  const symbols = [holds ? "order" : "wrong", operations.some(({ end }) => end !== null) && "operation", operations.some(({ end }) => end === null) && "open", operations.some(({ point }) => point !== null) && "point"];
   const held = operations.some(({ event }) => events.kind[events.find(event)] < INVOKE); // the bars of a lock are not calls
   const key = legend(symbols, { open: "still open", ...(held && { operation: "from start to end" }), ...(!data.proven && { wrong: "may break the rule" }) });
   if (others.length && !allFit) key.append(el("li", {}, data.drawFoldButton(others.length)));
-  return el("figure", { class: "leading", "data-tab": "History", "data-help": HELP },
-    el("figcaption", {}, "What happened to ", traced(moment.object), el("span", {}, notes.filter(Boolean).join(" "))), picture, key);
+  return [picture, key];
+}
+
+/** Puts a client's calls that overlap into different rows, so that each point has one bar. @param {Operation[]} operations */
+function splitIntoTracks(operations) {
+  /** @type {Operation[][]} */
+  const tracks = [];
+  for (const operation of [...operations].sort((a, b) => (a.start ?? -1) - (b.start ?? -1))) {
+    const free = tracks.find((track) => (track[track.length - 1].end ?? Infinity) < (operation.start ?? -1));
+    if (free) free.push(operation);
+    else tracks.push([operation]);
+  }
+  return tracks;
+}
+
+/** Draws a line from each point to the next. @param {(Row & {y: number})[]} rows @param {(time: number) => number} x */
+function drawOrder(rows, x) {
+  const points = rows.flatMap(({ bars, y }) => bars.flatMap(({ operation: { point } }) => (point === null ? [] : [[x(point), y]])));
+  return svg("polyline", { class: "order", points: points.sort(([a], [b]) => a - b).join(" ") });
 }
 
 /** The least height of a row. @param {Row} row */
@@ -151,9 +181,10 @@ function bar({ operation, from, to, labels }, { y, isFolded }, x, choose) {
     labels.filter(({ line }) => !isFolded || line === 0).map((label) => svg("text", { x: label.x, y: label.line ? y - BAR / 2 + 10 - LINE * label.line : y + 4, "text-anchor": "middle" }, label.text)));
 }
 
-/** A scale with equal steps between the times at which operations start or end. Omitted operations get a narrow gap. @param {Operation[]} operations @param {number} left @param {number} right */
-function scale(operations, left, right) {
-  const times = [...new Set(operations.flatMap((o) => [o.start, o.end]).filter((at) => at !== null))].sort((a, b) => a - b);
+/** A scale with equal steps between the times at which operations start or end. Omitted operations get a narrow gap.
+ * @param {Operation[]} operations @param {number} left @param {number} right @param {boolean} spacesPoints whether their points get steps too */
+function scale(operations, left, right, spacesPoints) {
+  const times = [...new Set(operations.flatMap((o) => [o.start, o.end, spacesPoints ? o.point : null]).filter((at) => at !== null))].sort((a, b) => a - b);
   const skips = new Map(operations.filter((o) => o.skipped && o.start !== null).map((o) => [o.start, o.skipped]));
   const steps = times.length + 1 + skips.size;
   const step = (right - left) / steps;

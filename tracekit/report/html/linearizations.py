@@ -1,0 +1,148 @@
+"""The orders that make a run linearizable, for ``static/families/linearizations.js``.
+
+    value   [nil   ][1                ][2          ]
+    c1       [write 1|  ]        [write| 2 ?        ...
+    c2           [  read → 1|  ]           [read| → 2]
+
+A page cannot search, so it carries an order for each of the busiest keys. Times are ranks: the
+picture is not to scale, and every start, point and end gets a place of its own.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    concat,
+    difference,
+    inverse_permutation,
+    isin,
+    order_by,
+    unique,
+)
+from tracekit.checks.consistency.subhistories import of_keys
+from tracekit.execution import Budget, Execution
+from tracekit.explain.why.orders import Linearization, linearize, prefix, timed_subhistories
+from tracekit.history.models import ANY
+from tracekit.history.operations import BEGINNING, NEVER, Outcome
+from tracekit.inputs.find.table_parts import natural_order
+
+MAX_KEYS = 40
+MAX_SHOWN = 1_500
+"""The most operations of all keys together that a page carries."""
+MAX_ORDERED = 10_000
+"""The most that are put in order. If the keys have more, only the first ones are."""
+BUDGET_S = 1.0
+STRETCH = 8
+"""About this many operations are in view at once."""
+
+
+def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
+    """Returns the picture, or None if no key has two calls. Use `execution.derive`."""
+    subhistories = execution.derive(timed_subhistories)
+    if subhistories is None:
+        return None
+    sizes = subhistories.sizes * subhistories.having(subhistories.actions.end != NEVER)
+    if sizes.max(initial=0) < 2:
+        return None
+    is_busy = isin(np.arange(len(sizes)), order_by(-sizes)[:MAX_KEYS])
+    busy = of_keys(subhistories, is_busy & (sizes > 0))
+
+    until = NEVER
+    if len(busy.key) > MAX_ORDERED:
+        begun = np.where(busy.actions.start == BEGINNING, busy.actions.end, busy.actions.start)
+        until = int(np.partition(begun, MAX_ORDERED)[MAX_ORDERED])
+    early = prefix(busy, until)
+    keys = unique(early.key[early.actions.end != NEVER]).tolist()
+    budget = Budget(min(BUDGET_S, execution.options.budget_s))
+    orders = linearize(early, dict.fromkeys(keys, until), budget)
+
+    history = subhistories.history
+    key_of, _ = history.keys
+    totals = np.bincount(key_of)
+    is_cut = busy.having((busy.actions.end > until) & (busy.actions.end != NEVER))
+    unconfirmed = np.flatnonzero(history.operations.outcome != Outcome.OK)
+    most = _find_share(totals[keys], MAX_SHOWN)
+    pictures = []
+    for key in sorted(keys, key=lambda key: natural_order(history.key_name(key))):
+        picture = {"object": history.key_name(key), "total": int(totals[key])}
+        order = orders.get(key)
+        if order and not order.is_prefix:
+            own = unconfirmed[key_of[unconfirmed] == key]
+            picture |= _draw_order(order, own[history.operations.start[own] <= until], most)
+            picture["is_cut"] = bool(is_cut[key])
+        pictures.append(picture)
+    return {"picture": "linearizations", "keys": pictures, "total": len(sizes)}
+
+
+def _find_share(sizes: Int64, room: int) -> int:
+    """Returns how much each may have, so that all fit. The small leave their share to the large."""
+    for waiting, size in zip(range(len(sizes), 0, -1), sorted(sizes.tolist()), strict=True):
+        if size * waiting > room:
+            return room // waiting
+        room -= size
+    return int(sizes.max(initial=0))
+
+
+def _draw_order(order: Linearization, unconfirmed: Int64, most: int) -> dict[str, Any]:
+    """Describes at most `most` calls around the most telling stretch.
+
+    unconfirmed: the key's calls that failed or got no response. Some of them take no effect.
+    """
+    history = order.part.history
+    ordered = order.part.actions.operation
+    # A drain takes effect once for each element, and is drawn at the last one.
+    last_steps = np.flatnonzero(concat(ordered[1:] != ordered[:-1], True))
+    idle = difference(unconfirmed, ordered)
+    calls = concat(ordered[last_steps], idle)
+    position = concat(last_steps, np.full(len(idle), -1))
+    start = history.operations.start[calls]
+    end = history.operations.end[calls]
+    known_time = np.where(start == BEGINNING, end, start)
+    point = np.where(position >= 0, order.points[position], known_time)
+
+    # Among equal times, the order decides. So a start never lies behind its point.
+    ranks = inverse_permutation(order_by(np.concatenate([start, point, end]), np.tile(position, 3)))
+    start_rank, point_rank, end_rank = np.split(ranks, 3)
+    by_point = order_by(point_rank)
+    is_update = (position >= 0) & (order.part.actions.effect[position] != ANY)
+    interest = _rate(start[by_point], end[by_point], is_update[by_point])
+    focus = int(interest.argmax())
+    first = max(0, min(focus - most // 2, len(calls) - most))
+    shown = by_point[first : first + most]
+
+    steps = position[shown].tolist()
+    steps_before = position[by_point[:first]].max(initial=-1) + 1
+    return {
+        "first": first,
+        "focus": focus - first,
+        "interest": int(interest[focus]),
+        "before": order.describe_state(steps_before),
+        "client": list(map(history.client, calls[shown])),
+        "text": list(map(history.brief, calls[shown])),
+        "event": history.events(calls[shown]),
+        "start": np.where(start == BEGINNING, -1, start_rank)[shown].tolist(),
+        "point": np.where(position < 0, -1, point_rank)[shown].tolist(),
+        "end": np.where(end == NEVER, -1, end_rank)[shown].tolist(),
+        "state": [order.describe_state(step + 1) if step >= 0 else "" for step in steps],
+    }
+
+
+def _rate(start: Int64, end: Int64, is_update: Bool) -> Int64:
+    """Rates the stretch around each call by how little the times alone say about its order.
+
+    An update that took effect without a response counts most. Next come calls that overlap an
+    update, above all if they take effect in another order than they started.
+    """
+    is_open = end == NEVER
+    may_matter = (is_update[1:] | is_update[:-1]) & ~is_open[1:] & ~is_open[:-1]
+    overlaps = may_matter & (start[1:] <= end[:-1])
+    overtakes = overlaps & (start[1:] < start[:-1])
+    points = concat(0, overlaps.astype(np.int64) + overtakes)
+    around = np.convolve(points, np.ones(STRETCH + 1, np.int64))[STRETCH // 2 :][: len(points)]
+    rating: Int64 = around + points + 3 * STRETCH * (is_open & is_update)
+    return rating

@@ -1,0 +1,105 @@
+"""The sessions of a run that holds, for ``static/families/sessions.js``.
+
+Only a few calls fit. They are chosen around the read that shows why the run is not linearizable, if
+there is one. Each read brings the write that it saw, so that it has its arrow.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, order_by
+from tracekit.base.statements import Link, code_of
+from tracekit.checks.consistency.history import BEFORE, BEFORE_REVERSED, READS_FROM, History
+from tracekit.checks.consistency.ladder import LINEARIZABLE
+from tracekit.execution import Execution
+from tracekit.explain.why.sessions import SessionCertificate
+from tracekit.history.sessions import INITIAL, Sessions
+from tracekit.results import CheckResult, Violation
+
+MAX_CLIENTS = 5
+MAX_PER_CLIENT = 5
+MAX_CALLS = 12
+NEARBY = 200
+"""How many reads and writes around the center are considered."""
+
+
+def draw_sessions(
+    execution: Execution, check: CheckResult, checks: Sequence[CheckResult]
+) -> dict[str, Any] | None:
+    """Returns the picture, or None if the sessions are empty.
+
+    check: the model that holds. Its certificate may match reads to writes of repeated values.
+    """
+    certificate = SessionCertificate(execution, check)
+    history = certificate.history
+    sessions = certificate.sessions
+    if not len(sessions):
+        return None
+    anomalies = (one for each in checks if each.check == LINEARIZABLE for one in each.violations)
+    anomaly = next(anomalies, None)
+    witness = _find_calls(history, anomaly) if anomaly else {}
+
+    shown = dict.fromkeys(witness.values())
+    sources: dict[int, int | None] = {}
+    for entry in _rank_entries(sessions, list(shown)).tolist():
+        call = int(sessions.operation[entry])
+        source = INITIAL if sessions.write[entry] else certificate.find_source(entry)
+        wanted = shown | dict.fromkeys([call] if source in (None, INITIAL) else [call, source])
+        if call in witness.values() or _fit(history, list(wanted)):
+            shown = wanted
+            if not sessions.write[entry]:
+                sources[call] = source
+
+    ties = [(write, read, READS_FROM) for read, write in sources.items() if write in shown]
+    for edge in anomaly.edges if anomaly else ():
+        if code_of(edge.reason) is Link.REAL_TIME:
+            ends = (
+                (edge.end, edge.start) if edge.reason == BEFORE_REVERSED else (edge.start, edge.end)
+            )
+            ties.append((witness[ends[0]], witness[ends[1]], BEFORE))
+    return {
+        "picture": "sessions",
+        "operations": [{"event": history.event(one), "text": history.does(one)} for one in shown],
+        "ties": [
+            {"from": history.event(one), "to": history.event(other), "reason": reason}
+            for one, other, reason in ties
+        ],
+        "total": len(history.operations),
+        "marked": history.event(witness[anomaly.events[-1].event]) if anomaly else None,
+        "anomaly": anomaly.summary if anomaly else "",
+        "has_unmatched": None in sources.values(),
+    }
+
+
+def _find_calls(history: History, violation: Violation) -> dict[str, int]:
+    """Returns the call that each event of a witness belongs to."""
+    operations = history.operations
+    calls = {}
+    for step in violation.events:
+        row = history.execution.trace.find(step.event)
+        calls[step.event] = int(np.argmax((operations.completion == row) | (operations.row == row)))
+    return calls
+
+
+def _rank_entries(sessions: Sessions, witness: list[int]) -> Int64:
+    """Returns the witness's entries, then the nearest reads of others' writes, and then the rest."""
+    is_foreign = (sessions.source >= 0) & (
+        sessions.session[np.maximum(sessions.source, 0)] != sessions.session
+    )
+    center = witness[-1] if witness else sessions.operation[is_foreign].min(initial=len(sessions))
+    distance = np.abs(sessions.operation - np.int64(center))
+    distance[np.isin(sessions.operation, witness)] = -1
+    near = np.argpartition(distance, min(NEARBY, len(distance)) - 1)[:NEARBY]
+    ranked: Int64 = near[order_by(distance[near] >= 0, ~is_foreign[near], distance[near], near)]
+    return ranked
+
+
+def _fit(history: History, calls: list[int]) -> bool:
+    per_client = Counter(history.operations.process[calls].tolist())
+    is_narrow = max(per_client.values()) <= MAX_PER_CLIENT
+    return is_narrow and len(per_client) <= MAX_CLIENTS and len(calls) <= MAX_CALLS
