@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
 
+from tracekit.analysis.whole import analyze, without_digests
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.statements import Link, code_of
 from tracekit.checks.consistency.history import BEFORE, BEFORE_REVERSED, READS_FROM, History
@@ -26,6 +28,9 @@ MAX_PER_CLIENT = 5
 MAX_CALLS = 12
 NEARBY = 200
 """How many reads and writes around the center are considered."""
+MAX_JUDGED = 50_000
+"""Runs of up to this many events are checked for linearizability, if the analysis did not do that."""
+BUDGET_S = 0.3
 
 
 def draw_sessions(
@@ -40,8 +45,7 @@ def draw_sessions(
     sessions = certificate.sessions
     if not len(sessions):
         return None
-    anomalies = (one for each in checks if each.check == LINEARIZABLE for one in each.violations)
-    anomaly = next(anomalies, None)
+    anomaly = _find_anomaly(execution, checks)
     witness = _find_calls(history, anomaly) if anomaly else {}
 
     shown = dict.fromkeys(witness.values())
@@ -74,6 +78,17 @@ def draw_sessions(
         "anomaly": anomaly.summary if anomaly else "",
         "has_unmatched": None in sources.values(),
     }
+
+
+def _find_anomaly(execution: Execution, checks: Sequence[CheckResult]) -> Violation | None:
+    """Returns the first violation of linearizability. ``--expect causal`` does not look for one."""
+    is_judged = any(one.check == LINEARIZABLE for one in checks)
+    if not is_judged and len(execution.trace) <= MAX_JUDGED:
+        options = replace(execution.options, budget_s=min(execution.options.budget_s, BUDGET_S))
+        with without_digests():
+            checks = analyze(execution.trace, check=LINEARIZABLE, options=options).checks
+    anomalies = (one for each in checks if each.check == LINEARIZABLE for one in each.violations)
+    return next(anomalies, None)
 
 
 def _find_calls(history: History, violation: Violation) -> dict[str, int]:

@@ -20,11 +20,13 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
-from tracekit.checks.consistency.convergence.final_reads import find_writes
+from tracekit.checks.consistency.convergence.final_reads import find_writes, name_servers
+from tracekit.checks.consistency.convergence.members import find_departures, find_gone
 from tracekit.checks.consistency.convergence.printed_values import parse_value
 from tracekit.checks.consistency.convergence.states.differences import WIDTH, contrast
 from tracekit.checks.consistency.convergence.states.replicas import DELIVER, RESET, STATE
 from tracekit.checks.consistency.convergence.states.update_names import UpdateNames
+from tracekit.checks.consistency.history import history_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.inputs.find.table_parts import natural_order
@@ -63,7 +65,8 @@ class ValueHistories:
 
         self.has_value = has_value = _is_filled(trace, "replica.value")
         self.is_digest = trace.named(STATE) & ~has_value
-        self.is_unordered = bool(_is_filled(trace, "replica.unordered").any())
+        is_set = execution.derive(history_of).model.name == "set"
+        self.is_unordered = is_set or bool(_is_filled(trace, "replica.unordered").any())
         is_delivery = trace.named(DELIVER)
         is_record = has_value | trace.named(RESET) | (is_delivery & _is_filled(trace, "value"))
         if not has_value.any():
@@ -80,6 +83,7 @@ class ValueHistories:
         self.invocation = invocation
         self.key = _read_texts(trace, invocation[self.rows], "replica.key", "key")
         self.is_reset = trace.named(RESET)[self.rows]
+        self.departures = find_departures(trace, self.numbering.position)
         self.faults = episodes(trace, execution.derive(fault_rows).tolist())
 
     def draw(self, key: object, steps: Sequence[str]) -> dict[str, Any] | None:
@@ -97,8 +101,10 @@ class ValueHistories:
 
         The records of a key may end before the last update has reached every replica.
         """
-        sizes = np.bincount(self.key.array[~self.is_reset])
-        busiest = [key for key in order_by(-sizes)[:MAX_TRIED].tolist() if sizes[key]]
+        keys = self.key.array[~self.is_reset]
+        sizes = np.bincount(keys)
+        has_values = np.bincount(keys, ~self.is_digest[self.rows[~self.is_reset]]) > 0
+        busiest = [key for key in order_by(~has_values, -sizes)[:MAX_TRIED].tolist() if sizes[key]]
         pictures = (self.draw(self.key.text(key), []) for key in busiest)
         return next((one for one in pictures if one and one["ends_agreed"]), None)
 
@@ -114,20 +120,35 @@ class _History:
         self.steps = steps
         self.is_write = isin(rows, run.writes)
         processes = pa.array(trace.processes, pa.string()).take(trace.process[rows])
-        self.owner = _read_texts(trace, rows, "replica.server", otherwise=processes)
+        server = name_servers(trace)
+        called = _read_texts(trace, run.invocation[rows], server, otherwise=processes)
+        self.owner = _read_texts(
+            trace, rows, server, otherwise=pc.cast(called.to_arrow(), pa.string())
+        )
         fields = ("replica.value", "value") if key else ("replica.value", "replica.digest", "value")
         self.value = _read_texts(trace, rows, *fields)
 
         owners = self.owner.array[concat(steps, np.arange(len(rows)))]
         is_holder = ~self.is_write[concat(steps, np.arange(len(rows)))]
         _, first = np.unique(owners[is_holder], return_index=True)
-        chosen = owners[is_holder][np.sort(first)][:MAX_REPLICAS].tolist()
+        holders = owners[is_holder][np.sort(first)].tolist()
+        self.gone = set() if len(steps) else self._find_gone()
+        chosen = [code for code in holders if self.owner.text(code) not in self.gone][:MAX_REPLICAS]
         self.replicas = sorted(chosen, key=lambda code: natural_order(self.owner.text(code)))
 
         # A step that has only a digest shows the value that its replica recorded last.
         is_digest = run.is_digest[rows] & bool(key)
         self.latest = self._find_latest(~self.is_write)
         self.source = self._find_latest(~self.is_write & ~is_digest)
+
+    def _find_gone(self) -> set[str]:
+        """Returns the replicas that crashed for good or left, and so need not agree in the end."""
+        position = self.run.numbering.position
+        held = np.flatnonzero(~self.is_write)[::-1]
+        codes, last = np.unique(self.owner.array[held], return_index=True)
+        times = position[self.rows[held[last]]].tolist()
+        last_seen = dict(zip(map(self.owner.text, codes.tolist()), times, strict=True))
+        return find_gone(self.run.departures, last_seen, is_timed=False) & last_seen.keys()
 
     def _find_latest(self, is_counted: Bool) -> Int64:
         """Shape (replicas, records): each replica's last counted record, up to each record."""
@@ -148,6 +169,9 @@ class _History:
         if max(map(len, texts.values()), default=0) > WIDTH // 2:
             texts = dict(zip(values, contrast(list(values.values())), strict=True))
         distinct = list(dict.fromkeys(values.values()))
+        if not len(self.steps):  # No story names a hash, so a number says as much.
+            digests = [at for at in texts if self.run.is_digest[self.rows[at]]]
+            texts |= {at: f"state {distinct.index(values[at]) + 1}" for at in digests}
 
         replicas = []
         for code, latest, own in zip(self.replicas, self.latest, sources, strict=True):
@@ -177,6 +201,7 @@ class _History:
             ],
             "faults": list(self._locate_faults(columns))[:MAX_FAULTS],
             "total": len(self.rows),
+            "gone": sorted(self.gone)[:MAX_REPLICAS],
             "ends_agreed": not len(self.steps) and verdicts[-1] == "agree",
         }
 

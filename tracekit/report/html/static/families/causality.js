@@ -16,57 +16,54 @@ const STAGGER = 0.2; // the least distance from a cause to its effect in another
 const CAUSES = new Set(["program-order", "reads-from", "message", "happens-before"]);
 const LABELS = new Map([["program-order", "then"], ["reads-from", "is read by"]]); // by `Link` code
 
-/** @typedef {{operations: {event: string, text: string}[], ties: Tie[]}} Moment
- * @typedef {import("../badge.js").Story & {width: number, height: number, theme: any, choose: (event: string) => void}} Data */
-
-/** @param {Moment} moment @param {Data} data */
-export function draw(moment, data) {
-  const hasCycle = moment.ties.some((tie) => reaches(moment.ties, tie.to, tie.from));
-  return el("figure", { class: "leading", "data-tab": "Order of operations", "data-help": "Each arrow points from an operation to one that must follow it." },
-    el("figcaption", {}, "What must happen before what", el("span", {}, hasCycle && "The bold arrows form a cycle, so no order can satisfy them all.")),
-    drawTies(moment, data));
-}
-
-/** @param {Moment} moment @param {Data} data @param {{marked: string | null}} [pass] if the run holds, the read to point out */
-export function drawTies({ operations, ties }, data, pass) {
+/** @param {{operations: {event: string, text: string}[], ties: Tie[]}} moment @param {import("../badge.js").Story & {width: number, height: number, theme: any, choose: (event: string) => void}} data */
+export function draw({ operations, ties }, data) {
   const { width, theme, choose } = data;
-  const client = (/** @type {string} */ event) => event.slice(0, event.lastIndexOf(":"));
-  const sorted = operations.map(({ event }) => event).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
-  const rows = [...new Set(sorted.map(client))].map((name) => sorted.filter((event) => client(event) === name));
+  const rows = groupByClient(operations);
+  const sorted = rows.flat();
   const texts = operations.map(({ text }) => shortened(text.replace(/ \(later\)$/, ""), 30));
   const half = 14 + Math.max(...texts.map((text) => widthOf(text, `700 12px ${theme.sans}`))) / 2;
   const left = 28 + Math.max(...rows.map(([event]) => widthOf(shortened(client(event), 14), `600 12px ${theme.mono}`)));
   const places = placeInColumns(rows, ties);
   const columns = Math.max(1, ...places.values()) + 1;
-  const column = Math.max(2 * half + (pass ? 12 : 44), Math.min(340, (width - left - 2 * half - 4) / (columns - 1)));
+  const column = Math.max(2 * half + 44, Math.min(340, (width - left - 2 * half - 4) / (columns - 1)));
   /** @type {Record<string, Box>} */
   const boxes = Object.fromEntries(rows.flatMap((row, r) => row.map((event) => [event, { x: left + half + column * (places.get(event) ?? 0), y: TOP + r * ROW, half }])));
-  const cyclic = pass ? [] : ties.filter((tie) => reaches(ties, tie.to, tie.from));
-  const marked = pass ? pass.marked : operations[operations.length - 1].event;
+  const cyclic = ties.filter((tie) => reaches(ties, tie.to, tie.from));
   const [wide, high] = [left + column * (columns - 1) + 2 * half + 4, 2 * TOP + ROW * (rows.length - 1)];
   const badges = Object.values(boxes).map(({ x, y }) => ({ x: x - half, y: y - HALF + 2, half: BADGE, tall: BADGE }));
   const arrow = arrowsAmong([...Object.values(boxes), ...badges], wide, theme);
   const scale = scaleToFit(wide, high, data);
-  return svg("svg", { class: "operations ties", width: wide * scale, height: high * scale, viewBox: `0 0 ${wide} ${high}` },
-    pass && rows.map(([event]) => svg("line", { x1: left - 12, x2: wide, y1: boxes[event].y, y2: boxes[event].y })),
-    rows.map(([event]) => svg("text", { class: "name", x: 4, y: boxes[event].y + 4 }, shortened(client(event), 14))),
-    ties.map((tie) => {
-      const [from, to] = [boxes[tie.from], boxes[tie.to]];
-      const shared = ties.some((other) => other !== tie && [other.from, other.to].every((end) => end === tie.from || end === tie.to));
-      const isNext = to.x > from.x && sorted.indexOf(tie.to) === sorted.indexOf(tie.from) + 1;
-      const straight = from.y === to.y ? isNext && (!shared || tie.code === "program-order") : !shared && Math.abs(to.y - from.y) === ROW;
-      const below = !shared && rows.length > 1 && from.y === TOP + ROW * (rows.length - 1) && to.x > from.x; // no other arrow runs below the last row
-      const usual = straight ? 0 : from.y !== to.y ? 30 : below ? -64 : 64;
-      const others = Object.values(boxes).filter((box) => box !== from && box !== to);
-      const bend = [usual, ...(from.y === to.y ? [] : [90, 150, 210, 270, -90, -150])].find((each) => !passesThrough(from, to, each, others)) ?? usual;
-      const drawn = arrow(from, to, bend, pass ? "" : labelOf(tie), cyclic.includes(tie));
-      drawn?.classList.add(tie.code);
-      return drawn;
-    }),
-    operations.map(({ event }, k) => svg("g", { class: `operation${event !== marked ? "" : pass ? " marked" : " wrong"}`, onclick: () => choose(event) },
-      svg("rect", { x: boxes[event].x - half, y: boxes[event].y - HALF, width: 2 * half, height: 2 * HALF, rx: 5 }),
-      svg("text", { x: boxes[event].x, y: boxes[event].y + 4, "text-anchor": "middle" }, texts[k]))),
-    operations.map(({ event }) => badgeAt(data, event, boxes[event].x - half, boxes[event].y - HALF + 2)));
+  return el("figure", { class: "leading", "data-tab": "Order of operations", "data-help": "Each arrow points from an operation to one that must follow it." },
+    el("figcaption", {}, "What must happen before what", el("span", {}, cyclic.length > 0 && "The bold arrows form a cycle, so no order can satisfy them all.")),
+    svg("svg", { class: "operations ties", width: wide * scale, height: high * scale, viewBox: `0 0 ${wide} ${high}` },
+      rows.map(([event]) => svg("text", { class: "name", x: 4, y: boxes[event].y + 4 }, shortened(client(event), 14))),
+      ties.map((tie) => {
+        const [from, to] = [boxes[tie.from], boxes[tie.to]];
+        const shared = ties.some((other) => other !== tie && [other.from, other.to].every((end) => end === tie.from || end === tie.to));
+        const isNext = to.x > from.x && sorted.indexOf(tie.to) === sorted.indexOf(tie.from) + 1;
+        const straight = from.y === to.y ? isNext && (!shared || tie.code === "program-order") : !shared && Math.abs(to.y - from.y) === ROW;
+        const below = !shared && rows.length > 1 && from.y === TOP + ROW * (rows.length - 1) && to.x > from.x; // no other arrow runs below the last row
+        const usual = straight ? 0 : from.y !== to.y ? 30 : below ? -64 : 64;
+        const others = Object.values(boxes).filter((box) => box !== from && box !== to);
+        const bend = [usual, ...(from.y === to.y ? [] : [90, 150, 210, 270, -90, -150])].find((each) => !passesThrough(from, to, each, others)) ?? usual;
+        return arrow(from, to, bend, labelOf(tie), cyclic.includes(tie));
+      }),
+      operations.map(({ event }, k) => svg("g", { class: `operation${k === operations.length - 1 ? " wrong" : ""}`, onclick: () => choose(event) },
+        svg("rect", { x: boxes[event].x - half, y: boxes[event].y - HALF, width: 2 * half, height: 2 * HALF, rx: 5 }),
+        svg("text", { x: boxes[event].x, y: boxes[event].y + 4, "text-anchor": "middle" }, texts[k]))),
+      operations.map(({ event }) => badgeAt(data, event, boxes[event].x - half, boxes[event].y - HALF + 2))));
+}
+
+/** @param {string} event */
+export function client(event) {
+  return event.slice(0, event.lastIndexOf(":"));
+}
+
+/** Returns each client's events, in order. @param {{event: string}[]} operations */
+export function groupByClient(operations) {
+  const sorted = operations.map(({ event }) => event).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  return [...new Set(sorted.map(client))].map((name) => sorted.filter((event) => client(event) === name));
 }
 
 /**
@@ -74,11 +71,11 @@ export function drawTies({ operations, ties }, data, pass) {
  * one which was inferred, if possible.
  * @param {string[][]} rows each client's operations, in order @param {Tie[]} ties
  */
-function placeInColumns(rows, ties) {
+export function placeInColumns(rows, ties, stagger = STAGGER) {
   const forward = rows.flatMap((row) => row.slice(1).map((to, k) => ({ from: row[k], to, step: 1 })));
   const causesFirst = [...ties.filter(({ code }) => CAUSES.has(code)), ...ties.filter(({ code }) => !CAUSES.has(code))];
   for (const { from, to } of causesFirst) {
-    if (!reaches(forward, to, from)) forward.push({ from, to, step: STAGGER });
+    if (!reaches(forward, to, from)) forward.push({ from, to, step: stagger });
   }
   const places = new Map(rows.flat().map((event) => [event, 0]));
   for (let round = 1; round < places.size; round++) {
@@ -116,7 +113,7 @@ function along(t, a, b, c) {
 }
 
 /** Whether an arrow would run behind a box. @param {Box} from @param {Box} to @param {number} bend @param {Box[]} boxes */
-function passesThrough(from, to, bend, boxes) {
+export function passesThrough(from, to, bend, boxes) {
   const [x, y] = control(from, to, bend);
   return Array.from({ length: 41 }, (_, k) => k / 40).some((t) =>
     boxes.some((box) => Math.abs(along(t, from.x, x, to.x) - box.x) < box.half + 8 && Math.abs(along(t, from.y, y, to.y) - box.y) < HALF + 6));

@@ -33,7 +33,7 @@ export function draw({ keys, total }, data) {
   const earlier = button("earlier", () => choose(key, from - length));
   const later = button("later", () => choose(key, from + length));
   const caption = el("figcaption");
-  const controls = el("div", { class: "choices" }, total > 1 && menu, earlier, slider, later);
+  const controls = el("div", { class: "choices" }, total > 1 && menu, keys.some(({ event }) => event?.length > length) && [earlier, slider, later]);
   const figure = el("figure", { class: "leading linearization", "data-tab": "History", "data-help": HELP }, controls, caption);
 
   /** @param {number} wanted the first call in view, or NaN for the most telling stretch */

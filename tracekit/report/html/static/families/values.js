@@ -7,7 +7,7 @@ import { el, fitted, number, plural, shortened, svg, timeText, traced, widthOf }
 /**
  * @typedef {{start: number, end: number, text: string, event?: string, caption?: string, colour?: number}} Bar its ends are columns
  * @typedef {{event?: string, time?: number | null, write?: string[], skipped?: number}} Column
- * @typedef {{key: string, unit: string, total: number, ends_agreed: boolean, columns: Column[], replicas: {name: string, bars: Bar[]}[], agreement: Bar[], faults: Bar[]}} Moment see `values.py`
+ * @typedef {{key: string, unit: string, total: number, ends_agreed: boolean, gone: string[], columns: Column[], replicas: {name: string, bars: Bar[]}[], agreement: Bar[], faults: Bar[]}} Moment see `values.py`
  * @typedef {import("../badge.js").Story & {width: number, height: number, theme: any, reveal: (event: string) => void}} Data
  * @typedef {{x: (column: number) => number, data: Data}} Canvas
  */
@@ -54,8 +54,11 @@ export function draw(moment, data) {
 
   const shown = columns.filter(({ event }) => event).length;
   const title = moment.key ? ["The value of ", traced(moment.key), " at each replica"] : "The state of each replica";
-  const ending = moment.ends_agreed ? " The picture ends where they agree for good." : "";
-  const note = `Replicas may differ while updates travel.${ending}${shown < moment.total ? ` ${shown} of ${plural(moment.total, "event")} are shown.` : ""}`;
+  const note = [
+    "Replicas may differ while updates travel.",
+    moment.ends_agreed && "The picture ends where they agree for good.",
+    moment.gone.length > 0 && `Not shown, because they crashed or left: ${moment.gone.join(", ")}.`,
+    shown < moment.total && `${shown} of ${plural(moment.total, "event")} are shown.`].filter(Boolean).join(" ");
   return el("figure", { class: "leading", "data-tab": "Replicas", "data-help": HELP }, el("figcaption", {}, title, el("span", {}, note)), picture);
 }
 
