@@ -95,7 +95,12 @@ def test_a_part_of_a_large_run_never_stands_for_the_whole(monkeypatch):
     calls.append(("bob", "get", "k7", 7, 90_000, 90_001))
     result = tracekit.analyze(calls, max_memory="400MB")
     assert tells_one_story(result, result.witness(), result.plot(), "consistency.linearizable")
-    for call in (result.events, result.charts, lambda: result.plot(around="bob:0")):
+    for call in (
+        result.events,
+        result.charts,
+        result.to_networkx,
+        lambda: result.plot(around="bob:0"),
+    ):
         with pytest.raises(TracekitError, match="checked in parts"):
             call()
 
@@ -238,6 +243,14 @@ def test_a_frame_is_taken_or_the_error_says_what_to_do(tmp_path):
         tracekit.write_parquet(path, frame)
 
 
+def test_a_result_gives_its_graph():
+    result = tracekit.analyze(TABLES / "lam2_ok.csv")
+    order = result.execution.happens_before
+    assert set(result.to_networkx()) == set(result.events().index)
+    assert result.to_networkx().edges == order.to_networkx().edges
+    assert result.to_networkx(guesses=True).edges > result.to_networkx().edges
+
+
 def test_a_printed_violation_reads_as_in_the_terminal():
     result = tracekit.analyze("raft-figure8")
     violation = result[result.violations[0].check].violations[0]
@@ -255,6 +268,8 @@ def test_a_copy_of_a_misread_log_is_not_accused(case, tmp_path):
     logs = sorted((ROOT / "tests/cases" / case).iterdir())
     result = tracekit.analyze(logs)
     tracekit.write_parquet(result.execution.trace, tmp_path / "run.parquet")
+    result.execution.trace.to_parquet(tmp_path / "same.parquet")
+    assert (tmp_path / "same.parquet").read_bytes() == (tmp_path / "run.parquet").read_bytes()
     copies = (result.events(), tracekit.read_trace(logs).to_pandas(), tmp_path / "run.parquet")
     assert [tracekit.analyze(copy).verdict for copy in copies] == ["unknown"] * 3
 

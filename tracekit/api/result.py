@@ -13,6 +13,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.base.ci_commands import defuse
 
 if TYPE_CHECKING:
+    import networkx as nx
     import pandas as pd
     from plotly.graph_objects import Figure
 
@@ -115,7 +116,8 @@ class Result(RunResult):
     ) -> Figure:
         """The space-time diagram as a Plotly figure: of the first violation, or else of the run.
 
-        Hover over an event to see its clocks. Each point names its event in ``customdata``.
+        Calls, terms and clocks are labeled where they fit, and hovering over an event shows more.
+        Each point names its event in ``customdata``.
 
         Parameters
         ----------
@@ -136,6 +138,12 @@ class Result(RunResult):
 
         scene = choose_scene(self, violation, around=around, where=where, cut=cut)
         return Diagram(scene, to_scale=to_scale).draw()
+
+    def to_networkx(self, *, guesses: bool = False) -> nx.DiGraph[str]:
+        """The happens-before graph of the named events. See `HappensBefore.to_networkx`."""
+        from tracekit.report.figures.subjects import whole_run
+
+        return whole_run(self).happens_before.to_networkx(guesses=guesses)
 
     def charts(self) -> dict[str, Figure]:
         """The report's charts for which the run has data, as Plotly figures.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import itertools
 import json
 import os
@@ -703,6 +704,11 @@ class Trace:
             table.index = pd.Index(self._event_names.to_arrow().to_pandas(), name=title)
         table.attrs = metadata_of(self)
         return table
+
+    def to_parquet(self, path: str | os.PathLike[str]) -> None:
+        """Writes a native trace with its metadata, as `tracekit.write_parquet` does."""
+        # The writer is looked up by name, since it needs higher layers to declare the run's doubts.
+        importlib.import_module("tracekit").write_parquet(self, path)
 
 
 DECLARATIONS = (
