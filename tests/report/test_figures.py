@@ -1,5 +1,6 @@
 """A result's frames and Plotly figures."""
 
+from itertools import combinations, product
 from pathlib import Path
 
 import pandas as pd
@@ -9,7 +10,8 @@ import tracekit
 from tracekit import TracekitError
 
 pytestmark = pytest.mark.slow
-UNPLACED = Path(__file__).parents[1] / "cases/textbook-tables/snap2_ok.jsonl"
+TABLES = Path(__file__).parents[1] / "cases/textbook-tables"
+UNPLACED = TABLES / "snap2_ok.jsonl"
 SAMPLES = sorted(path.stem for path in Path(__file__).parents[2].glob("sample_traces/*.parquet"))
 
 
@@ -35,6 +37,15 @@ def arrows(figure, name):
     return {(event_at[a], event_at[b]) for a, b in zip(ends[::3], ends[1::3], strict=True)}
 
 
+def labels(figure):
+    """Returns the labels of each lane, from left to right."""
+    by_lane = {}
+    for layer in figure.select_traces({"name": "label"}):
+        for _, y, text in sorted(zip(layer.x, layer.y, layer.text, strict=True)):
+            by_lane.setdefault(figure.layout.yaxis.ticktext[round(y)], []).append(text)
+    return by_lane
+
+
 def named(trace, edges):
     return set(zip(map(trace.event, edges.sources), map(trace.event, edges.targets), strict=True))
 
@@ -56,6 +67,7 @@ def test_frames_and_figures_are_true_to_the_run(sample):
     if result.events().index.is_unique:
         messages = named(trace, result.execution.happens_before.edges())
         drawn = arrows(figure, "message") | arrows(figure, "link from vector clocks")
+        drawn |= arrows(figure, "marker")
         assert drawn == {ends for ends in messages if set(ends) <= shown.keys()}
 
     assert verdicts(tracekit.analyze(result.events())) == verdicts(result)
@@ -123,6 +135,45 @@ def test_a_diagram_to_scale_is_in_seconds(raft):
     assert x == pytest.approx((times["n1:41"] - times.min()) / 1e9)
 
 
+@pytest.mark.parametrize(
+    ("table", "lane", "expected", "axis"),
+    [
+        ("lam1_bad.parquet", "P2", ["3", "4"], "Lamport clocks"),
+        ("vc3_ok.csv", "p1", ["[0,1]", "[1,2]", "[1,3]"], "vector clocks [p0, p1]"),
+        ("lin1_ok.csv", "B", ["read x → 0", "read x → 1"], "not to scale"),
+        ("lin1_bad.csv", "A", ["write x 0", "write x 1"], "not to scale"),
+        ("raft1_ok.csv", "n3", ["term 1", "term 2", "leads term 2"], "not to scale"),
+    ],
+)
+def test_clocks_calls_and_terms_are_labeled(table, lane, expected, axis):
+    figure = tracekit.analyze(TABLES / table).plot()
+    assert labels(figure)[lane] == expected
+    assert figure.layout.xaxis.title.text.endswith(axis)
+
+
+def test_a_stretch_shows_the_term_that_began_before_it(raft):
+    event = raft.events().query("process == 'n1'").index[-1]
+    term = raft.state(event)["Raft", "term"]["n1"]
+    (text,) = labels(raft.plot(where=[event]))["n1"]
+    assert text.endswith(f"term {term}")
+
+
+def test_the_culprits_call_gets_room_first():
+    calls = [("ann", "put", "shopping-cart", i, 2 * i, 2 * i + 1) for i in range(100)]
+    result = tracekit.analyze([*calls, ("ann", "get", "shopping-cart", 98, 300, 301)])
+    texts = labels(result.plot(where=result.events()))["ann"]
+    assert "get shopping-cart → 98" in texts and len(texts) < 20
+
+
+def test_states_that_are_only_hashes_are_left_out_unless_asked_for():
+    result = tracekit.analyze(tracekit.simulate("causal-kv", operations=5))
+    events = result.events()
+    hashes = list(events.index[events.name == "replica.state"])
+    assert hashes and points(result.plot()).keys() == set(events.index) - set(hashes)
+    assert points(result.plot(around=hashes[0])).keys() & hashes == {hashes[0]}
+    assert points(result.plot(where=hashes)).keys() == set(hashes)
+
+
 def test_the_charts_have_names(raft):
     assert raft.charts()["latency"].layout.title.text.startswith("Operation latency")
 
@@ -141,7 +192,11 @@ def test_the_cut_of_a_correct_snapshot_is_consistent_and_drawn_where_it_is(proto
         assert balances == dict(zip(recorded.process, recorded["snapshot.value"], strict=True))
 
         figure = result.plot(cut=id)
-        assert arrows(figure, "in flight") == named(result.execution.trace, cut.in_flight)
+        markers = arrows(figure, "marker")
+        assert bool(markers) == (protocol == "chandy-lamport")
+        assert all(events.name[send] == "snapshot.marker" for send, _ in markers)
+        assert all(events.name[send] != "snapshot.marker" for send, _ in arrows(figure, "message"))
+        assert arrows(figure, "in flight") == named(result.execution.trace, cut.in_flight) - markers
         (line,) = figure.select_traces({"name": f"snapshot {id}"})
         crossing = {round(y): x for x, y in zip(line.x, line.y, strict=True) if x is not None}
         for event, (x, y) in points(figure).items():
@@ -186,3 +241,28 @@ def test_hovering_shows_the_clocks_and_markup_stays_text(browser):
         assert "Lamport clock: 2" in hovered and f"vector clock: {name}=1, b=1" in hovered
         assert name in page.locator(".ytick").all_text_contents()
         assert page.locator(".main-svg a").count() == 0
+
+
+def test_labels_are_text_and_neither_overlap_nor_leave_the_picture(browser, raft):
+    keys = ["<b>$a$</b>", "W" * 50, "鍵" * 9, "\x1b" * 4, "k"]
+    clients = ["a", "W" * 20]
+    calls = [(clients[i % 2], "put", keys[i % 5], i, 2 * i, 2 * i + 1) for i in range(40)]
+    figures = (
+        tracekit.analyze("lamport-mutex").plot(around="n3:12"),
+        raft.plot(where="seq < 60", to_scale=True),
+        tracekit.analyze(calls).plot(),
+    )
+    measure = "all => all.map(one => one.getBoundingClientRect().toJSON())"
+    with browser.new_page() as page:
+        page.set_content(figures[0].to_html(div_id="figure"))
+        for figure, width in product(figures, (700, 1100)):
+            figure.layout.width = width
+            page.evaluate("json => Plotly.newPlot('figure', JSON.parse(json))", figure.to_json())
+            boxes = page.locator(".textpoint text").evaluate_all(measure)
+            (frame,) = page.locator(".svg-container").evaluate_all(measure)
+            assert len(boxes) > 5
+            assert all(frame["left"] < one["left"] < one["right"] < frame["right"] for one in boxes)
+            for a, b in combinations(boxes, 2):
+                is_beside = a["right"] <= b["left"] or b["right"] <= a["left"]
+                assert is_beside or a["bottom"] <= b["top"] or b["bottom"] <= a["top"]
+        assert "put <b>$a$</b> 0" in page.locator(".textpoint").all_text_contents()

@@ -5,6 +5,7 @@ Every string from the trace goes through `label`, because Plotly interprets some
 
 from __future__ import annotations
 
+import html
 from collections.abc import Iterator
 from typing import Any
 
@@ -13,12 +14,15 @@ from plotly.graph_objects import Figure
 
 from tracekit.base.arrays import Rows, isin, unique
 from tracekit.base.words import count, duration, shorten, wrapped
+from tracekit.checks.consistency.history import History
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.descriptions.linking.names import in_natural_order
 from tracekit.order.faults.episodes import FAULTS
-from tracekit.report.figures.scene import Scene, find_crossings
+from tracekit.report.figures.scene import AROUND, READABLE, Scene, find_crossings
 from tracekit.report.figures.subjects import find_culprit
 from tracekit.report.finding import sentences
+from tracekit.report.html.axis import last_recorded
+from tracekit.report.html.bands import phase_changes
 from tracekit.report.html.charts import SECONDS, label
 from tracekit.report.sketch import BLUE, RED
 from tracekit.report.times import Times
@@ -28,6 +32,12 @@ GRAY = "#98a1ad"
 DARK = "#3d4651"
 PURPLE = "#8250c4"
 ORANGE = "#c76a12"
+GREEN = "#17805c"
+WIDTH = 700
+"""Plotly's default in pixels. Labels that fit this width also fit a wider notebook."""
+LANE_HEIGHT = 56
+FONT = {"family": "monospace", "size": 11, "shadow": ", ".join(["0 0 2px white"] * 6)}
+ALIGNMENTS = {-1: "left", 0: "center", 1: "right"}
 LINE_HEIGHT = 17
 """Pixels for each line of the title and the caption."""
 LINE_LENGTH = 90
@@ -38,6 +48,8 @@ MAX_COMPONENTS = 12
 
 Layer = dict[str, Any]
 """What Plotly calls a trace."""
+Label = tuple[str, list[int]]
+"""A string, and the rows of the events that it is centered on."""
 
 
 class Diagram:
@@ -48,6 +60,7 @@ class Diagram:
     lanes: the height of each process that has an event in the scene.
     x, y: by row, where each event is drawn.
     steps: the steps of the violation that are in the scene, with their rows, by their numbers.
+    focus: the rows that the figure is about, with a rank. The highest gets its label first.
     """
 
     def __init__(self, scene: Scene, *, to_scale: bool) -> None:
@@ -63,6 +76,10 @@ class Diagram:
         self.lanes = {name: lane for lane, name in enumerate(in_natural_order(processes))}
         self.x = dict(zip(rows, self._place_events(), strict=True))
         self.y = {row: self.lanes[trace.processes[trace.process[row]]] for row in rows}
+        self.left_margin = max(60, 20 + max(map(_width, self.lanes)))
+        first, last = min(self.x.values()), max(self.x.values())
+        padding = (last - first or 1) * max(0.04, 0.6 / len(rows))
+        self.range = first - padding, last + padding
 
         self.story = scene.violation.story if scene.violation else ()
         self.steps: dict[int, tuple[int, Step]] = {}
@@ -70,15 +87,22 @@ class Diagram:
             row = trace.find(step.event)
             if row is not None and row in self.x:
                 self.steps[number] = row, step
+        ranks = {row: 1 + self._is_blamed(step) for row, step in self.steps.values()}
+        self.focus = ranks if scene.center is None else ranks | {scene.center: 3}
+        self.labels = [*self._name_terms(), *self._name_calls()]
+        self.clocks = list(self._name_clocks())
 
     def draw(self) -> Figure:
         """Returns the figure. Later layers cover earlier ones."""
+        *witness_arrows, witness = self._draw_witness()
         layers = [
             self._draw_calls(),
             *self._draw_messages(),
             self._draw_cut(),
             *self._draw_events(),
-            *self._draw_witness(),
+            *witness_arrows,
+            self._draw_labels(),
+            witness,
         ]
         return Figure([layer for layer in layers if layer["x"]], self._lay_out())
 
@@ -99,12 +123,18 @@ class Diagram:
     def _draw_messages(self) -> Iterator[Layer]:
         edges = self.order.edges()
         name = "message" if self.order.recovered is None else "link from vector clocks"
-        yield _as_arrows(self._connect(name, edges.sources, edges.targets), GRAY)
+        names_marker = self.trace.named("snapshot.marker")
+        is_marker = names_marker[edges.sources] | names_marker[edges.targets]
         forward, backward = find_crossings(self.execution, self.scene.cut)
-        crossings = (("in flight", forward, PURPLE), ("sent after the cut", backward, RED))
-        for name, crosses, color in crossings:
-            lines = self._connect(name, edges.sources[crosses], edges.targets[crosses])
-            yield _as_arrows(lines, color)
+        sorts = (
+            (name, ~is_marker, GRAY, "solid"),
+            ("marker", is_marker, GREEN, "4px,2px"),
+            ("in flight", forward & ~is_marker, PURPLE, "solid"),
+            ("sent after the cut", backward, RED, "solid"),
+        )
+        for name, chosen, color, dash in sorts:
+            lines = self._connect(name, edges.sources[chosen], edges.targets[chosen])
+            yield _as_arrows(lines, color, dash)
         guesses = self.order.guesses
         guessed = self._connect("guessed message", guesses.sources, guesses.targets)
         yield _as_arrows(guessed, GRAY, "dash")
@@ -183,6 +213,65 @@ class Diagram:
             "showlegend": False,
         }
 
+    def _draw_labels(self) -> Layer:
+        """Puts each label above its lane, or else below, or leaves it out."""
+        is_taken = np.zeros((len(self.lanes), 2, WIDTH), np.bool_)
+        layer: Layer = {"x": [], "y": [], "text": [], "textposition": []}
+        for text, rows in sorted(self.labels + self.clocks, key=self._rank, reverse=True):
+            x = (self.x[rows[0]] + self.x[rows[-1]]) / 2
+            lane = self.y[rows[0]]
+            pixel = int(np.interp(x, self.range, (self.left_margin, WIDTH - 20)))
+            half = int(_width(text) / 2) + 5
+            lean = (pixel < half) - (pixel + half > WIDTH)  # away from the picture's edges
+            span = slice(pixel + (lean - 1) * half, pixel + (lean + 1) * half)
+            if free_sides := np.flatnonzero(~is_taken[lane, :, span].any(axis=1)).tolist():
+                side = free_sides[0]
+                is_taken[lane, side, span] = True
+                layer["x"].append(x)
+                layer["y"].append(lane + (-8, 8)[side] / LANE_HEIGHT)
+                layer["text"].append(label(text, 32))
+                layer["textposition"].append(f"{('top', 'bottom')[side]} {ALIGNMENTS[lean]}")
+        stem = {"symbol": "line-ns", "size": 4, "line": {"width": 1, "color": DARK}}
+        style = {"mode": "markers+text", "marker": stem, "textfont": FONT, "cliponaxis": False}
+        return layer | style | {"name": "label", "showlegend": False, "hoverinfo": "skip"}
+
+    def _rank(self, candidate: Label) -> tuple[int, bool]:
+        text, rows = candidate
+        return max(self.focus.get(row, 0) for row in rows), text.startswith("leads ")
+
+    def _name_terms(self) -> Iterator[Label]:
+        """Yields each term of each process, at its first event in the scene."""
+        if changes := self.execution.derive(phase_changes):
+            change_at = np.full(len(self.trace), -1)
+            change_at[changes.rows] = np.arange(len(changes.rows))
+            latest = last_recorded(self.execution, change_at >= 0)[self.scene.rows]
+            for start, first in zip(*np.unique(latest, return_index=True), strict=True):
+                if start >= 0 and (term := changes.phase[change_at[start]]) >= 0:
+                    verb = "leads " if changes.leads[change_at[start]] else ""
+                    yield f"{verb}{changes.word} {term}", [self.scene.rows[first]]
+
+    def _name_calls(self) -> Iterator[Label]:
+        calls = self.execution.operations
+        history = History(self.execution, None, None)
+        ends = np.stack([calls.invoke, calls.completion])
+        for call in np.flatnonzero(np.isin(ends, self.scene.rows).any(axis=0)).tolist():
+            name = history.spelled(call)
+            key = calls.key.at(call) if calls.key else None
+            text = history.brief(call).replace(name, name if key is None else f"{name} {key}", 1)
+            yield text, [row for row in ends[:, call] if row in self.x]
+
+    def _name_clocks(self) -> Iterator[Label]:
+        is_crowded = len(self.x) > (AROUND if self.labels else READABLE)
+        for row in self.x:
+            if (clock := self.scene.clock) and (row in self.focus or not is_crowded):
+                values = [self.trace.fields(row).get(field) for field in clock["fields"]]
+                if clock["components"] and values[0] is not None:
+                    vector = values[0] + [0] * (len(self.trace.processes) - len(values[0]))
+                    whole = str(vector[: clock["components"]]).replace(" ", "")
+                    values = [vector[self.trace.process[row]] if clock["abridged"] else whole]
+                if None not in values:
+                    yield ", ".join(map(str, values)), [row]
+
     def _is_blamed(self, step: Step) -> bool:
         return step.rival or step.event == find_culprit(self.scene.violation)
 
@@ -241,21 +330,22 @@ class Diagram:
         caption = self._write_caption() if self.steps else ""
         top = 60 + _height(title)
         bottom = 64 + _height(caption)
-        lane_height = 56 if len(self.lanes) <= 6 else 34
         text = {"xref": "paper", "yref": "paper", "x": 0, "align": "left", "showarrow": False}
         above = {"y": 1, "yanchor": "bottom", "yshift": 48, "font": {"size": 13}}
         below = {"y": 0, "yanchor": "top", "yshift": -56}
         return {
             "template": "none",
-            "height": top + lane_height * len(self.lanes) + bottom,
-            "margin": {"t": top, "b": bottom, "l": 60, "r": 20},
+            "height": top + LANE_HEIGHT * len(self.lanes) + bottom,
+            "margin": {"t": top, "b": bottom, "l": self.left_margin, "r": 20},
             "annotations": [text | above | {"text": title}, text | below | {"text": caption}],
             "legend": {"orientation": "h", "x": 0, "y": 1, "yanchor": "bottom"},
             "hoverlabel": {"align": "left"},
-            "xaxis": self._describe_axis() | {"showgrid": False, "zeroline": False},
+            "xaxis": self._describe_axis()
+            | {"showgrid": False, "zeroline": False, "range": self.range},
             "yaxis": {
                 "tickvals": list(self.lanes.values()),
                 "ticktext": [label(name, 32) for name in self.lanes],
+                "tickfont": FONT,
                 "range": [len(self.lanes) - 0.5, -0.5],
                 "gridcolor": "#d5d9df",
                 "zeroline": False,
@@ -268,10 +358,13 @@ class Diagram:
         events = count(self.scene.total, "event")
         if len(self.x) < self.scene.total:
             events = f"{len(self.x):,} of {events}"
+        clock = self.scene.clock
+        clocks = f"; {label(clock['caption'], 56)}" if clock and self.clocks else ""
         title = {"font": {"size": 12}, "standoff": 8}
         if self.to_scale:
-            return SECONDS | {"title": title | {"text": f"{events}, by {self.times.label}"}}
-        return {"title": title | {"text": f"{events}, not to scale"}, "showticklabels": False}
+            return SECONDS | {"title": title | {"text": f"{events}, by {self.times.label}{clocks}"}}
+        title["text"] = f"{events}, not to scale{clocks}"
+        return {"title": title, "showticklabels": False}
 
 
 def _as_arrows(lines: Layer, color: str, dash: str = "solid", *, is_bold: bool = False) -> Layer:
@@ -292,6 +385,12 @@ def _paragraphs(*texts: str, length: int = LINE_LENGTH) -> str:
     """Wraps and escapes texts, each of which starts a line."""
     lines = [line for text in texts for line in wrapped(shorten(text, 400), length)]
     return "<br>".join(label(line, 2 * LINE_LENGTH) for line in lines)
+
+
+def _width(text: str) -> float:
+    """Returns the pixels of a string in `FONT`. Characters of other scripts may be twice as wide."""
+    shown = html.unescape(label(text, 32))
+    return 6.7 * sum(1 if one.isascii() or one == "→" else 2 for one in shown)
 
 
 def _height(text: str) -> int:

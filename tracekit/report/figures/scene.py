@@ -27,8 +27,10 @@ from tracekit.report.figures.subjects import (
     whole_run,
 )
 from tracekit.report.html.axis import Numbering
+from tracekit.report.html.clocks import choose_clock, describe_clock
 from tracekit.results import Violation
-from tracekit.trace.schema import NEMESIS
+from tracekit.trace.schema import NEMESIS, Kind
+from tracekit.trace.trace import having
 
 MAX_EVENTS = 2_000
 READABLE = 80
@@ -49,6 +51,7 @@ class Scene:
     total: the number of events in the run.
     center: the row that the caller asked about.
     cut: by process, how many of its events lie before the cut. It is empty if there is no cut.
+    clock: the logical clock whose values label the events, as in the report.
     """
 
     _: KW_ONLY
@@ -59,6 +62,7 @@ class Scene:
     center: int | None
     cut: Mapping[str, int]
     cut_name: str
+    clock: Mapping[str, Any] | None
 
 
 def choose_scene(
@@ -77,30 +81,37 @@ def choose_scene(
     if violation is None or around is not None or where is not None:
         whole_run(result)  # A stretch of one part would lack events without showing it.
     execution = drawn_run(result)
+    trace = execution.trace
     cut_name, counts = _choose_cut(result, violation, cut)
 
-    center = None if around is None else find_row(execution.trace, around)
+    center = None if around is None else find_row(trace, around)
     if center is not None:
         rows = _with_other_ends(execution, _stretch(execution, np.array([center]), AROUND))
     elif isinstance(where, str):
-        rows, _ = events_where(execution.trace, where)
+        rows, _ = events_where(trace, where)
     elif where is not None:
-        rows = find_rows(execution.trace, where)
+        rows = find_rows(trace, where)
     elif violation or is_about_cut:
         rows = _with_context(execution, violation, counts)
     else:
-        rows = np.arange(len(execution.trace))
+        rows = np.arange(len(trace))
+    if where is None and violation is None:
+        is_hash = trace.named("replica.state") & ~having(trace, "replica.value")
+        is_wanted = ~is_hash[rows] | (trace.kind[rows] != Kind.INTERNAL) | (rows == center)
+        rows = rows[is_wanted] if is_wanted.any() else rows
     _require_drawable(execution, rows)
 
+    usual_clock = None if counts else choose_clock(result.checks, trace)
     numbering = execution.derive(Numbering)
     return Scene(
         execution=execution,
         rows=numbering.rows[unique(numbering.position[rows])],
-        total=max(result.trace.events, len(execution.trace)),
+        total=max(result.trace.events, len(trace)),
         violation=violation,
         center=center,
         cut=counts if isin(_cut_rows(execution, counts), rows).any() else {},
         cut_name=cut_name,
+        clock=describe_clock(violation.check, trace) if violation else usual_clock,
     )
 
 
