@@ -165,13 +165,11 @@ def test_the_culprits_call_gets_room_first():
     assert "get shopping-cart → 98" in texts and len(texts) < 20
 
 
-def test_states_that_are_only_hashes_are_left_out_unless_asked_for():
+def test_states_that_are_only_hashes_get_no_label():
     result = tracekit.analyze(tracekit.simulate("causal-kv", operations=5))
-    events = result.events()
-    hashes = list(events.index[events.name == "replica.state"])
-    assert hashes and points(result.plot()).keys() == set(events.index) - set(hashes)
-    assert points(result.plot(around=hashes[0])).keys() & hashes == {hashes[0]}
-    assert points(result.plot(where=hashes)).keys() == set(hashes)
+    digests = set(result.events()["replica.digest"].dropna())
+    texts = [text for lane in labels(result.plot()).values() for text in lane]
+    assert digests and texts and not any(digest in text for digest in digests for text in texts)
 
 
 def test_the_charts_have_names(raft):

@@ -5,7 +5,6 @@ Every string from the trace goes through `label`, because Plotly interprets some
 
 from __future__ import annotations
 
-import html
 from collections.abc import Iterator
 from typing import Any
 
@@ -14,15 +13,13 @@ from plotly.graph_objects import Figure
 
 from tracekit.base.arrays import Rows, isin, unique
 from tracekit.base.words import count, duration, shorten, wrapped
-from tracekit.checks.consistency.history import History
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.descriptions.linking.names import in_natural_order
 from tracekit.order.faults.episodes import FAULTS
+from tracekit.report.figures import labels
 from tracekit.report.figures.scene import AROUND, READABLE, Scene, find_crossings
 from tracekit.report.figures.subjects import find_culprit
 from tracekit.report.finding import sentences
-from tracekit.report.html.axis import last_recorded
-from tracekit.report.html.bands import phase_changes
 from tracekit.report.html.charts import SECONDS, label
 from tracekit.report.sketch import BLUE, RED
 from tracekit.report.times import Times
@@ -33,11 +30,7 @@ DARK = "#3d4651"
 PURPLE = "#8250c4"
 ORANGE = "#c76a12"
 GREEN = "#17805c"
-WIDTH = 700
-"""Plotly's default in pixels. Labels that fit this width also fit a wider notebook."""
 LANE_HEIGHT = 56
-FONT = {"family": "monospace", "size": 11, "shadow": ", ".join(["0 0 2px white"] * 6)}
-ALIGNMENTS = {-1: "left", 0: "center", 1: "right"}
 LINE_HEIGHT = 17
 """Pixels for each line of the title and the caption."""
 LINE_LENGTH = 90
@@ -48,8 +41,6 @@ MAX_COMPONENTS = 12
 
 Layer = dict[str, Any]
 """What Plotly calls a trace."""
-Label = tuple[str, list[int]]
-"""A string, and the rows of the events that it is centered on."""
 
 
 class Diagram:
@@ -65,7 +56,7 @@ class Diagram:
 
     def __init__(self, scene: Scene, *, to_scale: bool) -> None:
         self.scene = scene
-        self.execution = scene.execution
+        self.execution = execution = scene.execution
         self.trace = trace = scene.execution.trace
         self.order = scene.execution.happens_before
         self.times = scene.execution.derive(Times)
@@ -76,7 +67,7 @@ class Diagram:
         self.lanes = {name: lane for lane, name in enumerate(in_natural_order(processes))}
         self.x = dict(zip(rows, self._place_events(), strict=True))
         self.y = {row: self.lanes[trace.processes[trace.process[row]]] for row in rows}
-        self.left_margin = max(60, 20 + max(map(_width, self.lanes)))
+        self.left_margin = max(60, 20 + max(map(labels.measure, self.lanes)))
         first, last = min(self.x.values()), max(self.x.values())
         padding = (last - first or 1) * max(0.04, 0.6 / len(rows))
         self.range = first - padding, last + padding
@@ -89,8 +80,11 @@ class Diagram:
                 self.steps[number] = row, step
         ranks = {row: 1 + self._is_blamed(step) for row, step in self.steps.values()}
         self.focus = ranks if scene.center is None else ranks | {scene.center: 3}
-        self.labels = [*self._name_terms(), *self._name_calls()]
-        self.clocks = list(self._name_clocks())
+
+        self.names = [*labels.name_terms(execution, rows), *labels.name_calls(execution, rows)]
+        is_crowded = len(rows) > (AROUND if self.names else READABLE)
+        timed = [row for row in rows if row in self.focus or not is_crowded]
+        self.clocks = list(labels.name_clocks(trace, scene.clock, timed)) if scene.clock else []
 
     def draw(self) -> Figure:
         """Returns the figure. Later layers cover earlier ones."""
@@ -214,63 +208,31 @@ class Diagram:
         }
 
     def _draw_labels(self) -> Layer:
-        """Puts each label above its lane, or else below, or leaves it out."""
-        is_taken = np.zeros((len(self.lanes), 2, WIDTH), np.bool_)
+        """Labels the focus first, then the leaders, and then whatever else has room."""
+
+        def rank(candidate: labels.Label) -> tuple[int, bool]:
+            text, rows = candidate
+            return max(self.focus.get(row, 0) for row in rows), text.startswith("leads ")
+
+        is_taken = np.zeros((len(self.lanes), 2, labels.WIDTH), np.bool_)
         layer: Layer = {"x": [], "y": [], "text": [], "textposition": []}
-        for text, rows in sorted(self.labels + self.clocks, key=self._rank, reverse=True):
+        for text, rows in sorted(self.names + self.clocks, key=rank, reverse=True):
             x = (self.x[rows[0]] + self.x[rows[-1]]) / 2
             lane = self.y[rows[0]]
-            pixel = int(np.interp(x, self.range, (self.left_margin, WIDTH - 20)))
-            half = int(_width(text) / 2) + 5
-            lean = (pixel < half) - (pixel + half > WIDTH)  # away from the picture's edges
-            span = slice(pixel + (lean - 1) * half, pixel + (lean + 1) * half)
-            if free_sides := np.flatnonzero(~is_taken[lane, :, span].any(axis=1)).tolist():
-                side = free_sides[0]
-                is_taken[lane, side, span] = True
+            pixel = int(np.interp(x, self.range, (self.left_margin, labels.WIDTH - 20)))
+            if position := labels.find_room(is_taken[lane], pixel, text):
+                offset = -8 if position.startswith("top") else 8
                 layer["x"].append(x)
-                layer["y"].append(lane + (-8, 8)[side] / LANE_HEIGHT)
-                layer["text"].append(label(text, 32))
-                layer["textposition"].append(f"{('top', 'bottom')[side]} {ALIGNMENTS[lean]}")
+                layer["y"].append(lane + offset / LANE_HEIGHT)
+                layer["text"].append(label(text, labels.MAX_LENGTH))
+                layer["textposition"].append(position)
         stem = {"symbol": "line-ns", "size": 4, "line": {"width": 1, "color": DARK}}
-        style = {"mode": "markers+text", "marker": stem, "textfont": FONT, "cliponaxis": False}
-        return layer | style | {"name": "label", "showlegend": False, "hoverinfo": "skip"}
-
-    def _rank(self, candidate: Label) -> tuple[int, bool]:
-        text, rows = candidate
-        return max(self.focus.get(row, 0) for row in rows), text.startswith("leads ")
-
-    def _name_terms(self) -> Iterator[Label]:
-        """Yields each term of each process, at its first event in the scene."""
-        if changes := self.execution.derive(phase_changes):
-            change_at = np.full(len(self.trace), -1)
-            change_at[changes.rows] = np.arange(len(changes.rows))
-            latest = last_recorded(self.execution, change_at >= 0)[self.scene.rows]
-            for start, first in zip(*np.unique(latest, return_index=True), strict=True):
-                if start >= 0 and (term := changes.phase[change_at[start]]) >= 0:
-                    verb = "leads " if changes.leads[change_at[start]] else ""
-                    yield f"{verb}{changes.word} {term}", [self.scene.rows[first]]
-
-    def _name_calls(self) -> Iterator[Label]:
-        calls = self.execution.operations
-        history = History(self.execution, None, None)
-        ends = np.stack([calls.invoke, calls.completion])
-        for call in np.flatnonzero(np.isin(ends, self.scene.rows).any(axis=0)).tolist():
-            name = history.spelled(call)
-            key = calls.key.at(call) if calls.key else None
-            text = history.brief(call).replace(name, name if key is None else f"{name} {key}", 1)
-            yield text, [row for row in ends[:, call] if row in self.x]
-
-    def _name_clocks(self) -> Iterator[Label]:
-        is_crowded = len(self.x) > (AROUND if self.labels else READABLE)
-        for row in self.x:
-            if (clock := self.scene.clock) and (row in self.focus or not is_crowded):
-                values = [self.trace.fields(row).get(field) for field in clock["fields"]]
-                if clock["components"] and values[0] is not None:
-                    vector = values[0] + [0] * (len(self.trace.processes) - len(values[0]))
-                    whole = str(vector[: clock["components"]]).replace(" ", "")
-                    values = [vector[self.trace.process[row]] if clock["abridged"] else whole]
-                if None not in values:
-                    yield ", ".join(map(str, values)), [row]
+        style = {"mode": "markers+text", "marker": stem, "textfont": labels.FONT}
+        return (
+            layer
+            | style
+            | {"name": "label", "showlegend": False, "hoverinfo": "skip", "cliponaxis": False}
+        )
 
     def _is_blamed(self, step: Step) -> bool:
         return step.rival or step.event == find_culprit(self.scene.violation)
@@ -345,7 +307,7 @@ class Diagram:
             "yaxis": {
                 "tickvals": list(self.lanes.values()),
                 "ticktext": [label(name, 32) for name in self.lanes],
-                "tickfont": FONT,
+                "tickfont": labels.FONT,
                 "range": [len(self.lanes) - 0.5, -0.5],
                 "gridcolor": "#d5d9df",
                 "zeroline": False,
@@ -385,12 +347,6 @@ def _paragraphs(*texts: str, length: int = LINE_LENGTH) -> str:
     """Wraps and escapes texts, each of which starts a line."""
     lines = [line for text in texts for line in wrapped(shorten(text, 400), length)]
     return "<br>".join(label(line, 2 * LINE_LENGTH) for line in lines)
-
-
-def _width(text: str) -> float:
-    """Returns the pixels of a string in `FONT`. Characters of other scripts may be twice as wide."""
-    shown = html.unescape(label(text, 32))
-    return 6.7 * sum(1 if one.isascii() or one == "→" else 2 for one in shown)
 
 
 def _height(text: str) -> int:

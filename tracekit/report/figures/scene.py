@@ -29,8 +29,7 @@ from tracekit.report.figures.subjects import (
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.clocks import choose_clock, describe_clock
 from tracekit.results import Violation
-from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.trace import having
+from tracekit.trace.schema import NEMESIS
 
 MAX_EVENTS = 2_000
 READABLE = 80
@@ -95,10 +94,6 @@ def choose_scene(
         rows = _with_context(execution, violation, counts)
     else:
         rows = np.arange(len(trace))
-    if where is None and violation is None:
-        is_hash = trace.named("replica.state") & ~having(trace, "replica.value")
-        is_wanted = ~is_hash[rows] | (trace.kind[rows] != Kind.INTERNAL) | (rows == center)
-        rows = rows[is_wanted] if is_wanted.any() else rows
     _require_drawable(execution, rows)
 
     usual_clock = None if counts else choose_clock(result.checks, trace)

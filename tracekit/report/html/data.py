@@ -21,6 +21,7 @@ from tracekit.analysis.causes import FAMILIES, with_server_events
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.summary.model import Part
 from tracekit.base import shell
+from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
 from tracekit.order.spans import find_instances
@@ -550,6 +551,11 @@ class Report:
             findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]
 
         findings[f"{self.prefix}run"] = self._overview(columns)
+        held = [article.check.check for article in self.having(Verdict.HOLDS)]
+        if (self.timeline or self.leaders) and LINEARIZABLE in held:
+            # The servers take the first screen, so the order goes with its check.
+            picture = draw_pass(self.result.checks, self._checked, columns)
+            findings[f"{self.prefix}{LINEARIZABLE}"]["moment"] = picture
         if stall := self.stall:
             findings[stall.id] = pack_story(
                 "unknown", stall.is_warning, stall.steps, self.timeline or stall.picture, columns
