@@ -1,6 +1,7 @@
 """Each subject opens on its textbook picture, healthy or broken, simulated or from a table."""
 
 import re
+from itertools import pairwise
 
 import pytest
 
@@ -19,6 +20,13 @@ READ_LOGS = """(rows) => Object.fromEntries(rows.map((row) => [
   row.cells[0].textContent,
   [...row.cells].slice(1).map((cell) => (cell.matches(".note") ? "|" : cell.textContent)).filter(Boolean).join(" "),
 ]))"""
+READ_CALLS = """(calls) => calls.map((call) => {
+  const { left, right } = call.querySelector("rect").getBoundingClientRect();
+  const tick = call.querySelector(".point")?.getBoundingClientRect().x;
+  return { text: call.querySelector("title").textContent, left, right, tick };
+})"""
+READ_ARROWS = """(arrows) => arrows.map(({ dataset }) => [dataset.from, dataset.to]
+  .map((event) => document.querySelector(`[data-event="${event}"] text`).textContent))"""
 
 # Each table has a header, a description, and rows. A row with "good/bad" differs in the two runs.
 STORE = (
@@ -27,6 +35,14 @@ STORE = (
      "what=put => write took=0", "what=get => read took=0"],
     "1,a,put,x,1 2,a,put,x,2 3,b,get,x,2 4,b,get,x,2/1",
 )  # fmt: skip
+TIMED_STORE = (
+    "start,end,client,op,key,value,status",
+    None,
+    ("0,9,a,put,x,1,ok 1,8,b,put,x,2,ok 10,11,b,get,x,1,ok "
+     + " ".join(f"{10 * k},{10 * k + 1},a,put,y,{k},ok" for k in range(2, 40))
+     + " 205,207,c,put,y,99,timeout 305,306,b,get,y,99,ok"),
+)  # fmt: skip
+STALE_STORE = (STORE[0], STORE[1], "1,a,put,x,1 2,a,put,x,2 3,b,get,x,1 4,b,get,x,2")
 REPLICAS = (
     "ms,node,what,key,value",
     ["* => process={node} key={key} value={value} time={ms}ms",
@@ -113,6 +129,18 @@ def read_agreement(tab):
     return tab.page.locator(".values :is(.agree, .differ) text").all_text_contents()
 
 
+def read_linearization(tab):
+    """The calls that take effect, in the order of their ticks. Each tick must lie within its bar."""
+    calls = tab.page.locator(".linearization .operation").evaluate_all(READ_CALLS)
+    ticked = sorted((call for call in calls if call["tick"]), key=lambda call: call["tick"])
+    assert all(call["left"] < call["tick"] < call["right"] for call in ticked)
+    return ticked
+
+
+def read_arrows(tab, kind):
+    return tab.page.locator(f".sessions .{kind}").evaluate_all(READ_ARROWS)
+
+
 def read_logs(tab):
     """Each server's entries, with a bar before those of each step."""
     figure = tab.page.locator(".server-logs").bounding_box()
@@ -139,11 +167,47 @@ def test_a_stores_table_opens_on_its_graph_or_history(described, model, picture)
     assert described(STORE, True, expect=model)["tab"] == picture
 
 
-@pytest.mark.parametrize("model", ["causal", "linearizable"])
-def test_a_healthy_stores_table_opens_on_its_calls(tab, described, model):
-    described(STORE, False, expect=model)
+def test_a_linearizable_table_opens_where_a_timed_out_write_took_effect(tab, described):
+    assert described(TIMED_STORE, False)["tab"] == "History"
+    texts = [call["text"] for call in read_linearization(tab)]
+    at = texts.index("c: write 99 ?")
+    assert texts[at - 1 : at + 3] == ["a: write 30", "c: write 99 ?", "b: read → 99", "a: write 31"]
+
+    tab.press("earlier")
+    assert "c: write 99 ?" not in [call["text"] for call in read_linearization(tab)]
+    tab.page.get_by_label("Key", exact=True).select_option("key x")
+    tab.page.wait_for_url(re.compile(r"key=key\+x"))
+    tab.page.reload()
+    tab.drawn()
+    assert [call["text"] for call in read_linearization(tab)] == [
+        "b: write 2",
+        "a: write 1",
+        "b: read → 1",
+    ]
+    assert tab.page.locator(".linearization .state text").all_text_contents() == ["nil", "2", "1"]
+
+
+def test_a_key_without_an_order_says_so(tab, described, monkeypatch):
+    monkeypatch.setattr("tracekit.report.html.linearizations.linearize", lambda *_: {})
+    described(STORE, False, expect="linearizable")
+    assert tab.text(".moment figcaption").startswith("No order was found for key x within")
+    tab.press("All processes")
     assert count_events_in_view(tab) >= 4
     assert any("read x" in text for text in list_texts(tab))
+
+
+@pytest.mark.parametrize("table", [STORE, STALE_STORE], ids=["linearizable", "stale"])
+def test_a_causal_table_opens_on_its_sessions(tab, described, table):
+    assert described(table, False, expect="causal")["tab"] == "Sessions"
+    first = "1" if table is STALE_STORE else "2"
+    assert sorted(read_arrows(tab, "reads-from")) == [
+        [f"writes {first} to x", f"reads {first} from x"],
+        ["writes 2 to x", "reads 2 from x"],
+    ]
+    marked = tab.page.locator(".sessions .marked text").all_text_contents()
+    assert marked == (["reads 1 from x"] if table is STALE_STORE else [])
+    if marked:
+        assert ["writes 2 to x", "reads 1 from x"] in read_arrows(tab, "real-time")
 
 
 def test_a_cause_that_only_names_the_server_opens_on_the_history(tab, simulated):
@@ -176,12 +240,34 @@ def test_a_story_with_servers_opens_on_its_own_events(tab, simulated):
     tab.says(".note", re.compile(r"^([\d,]+) of \1 events"))
 
 
-@pytest.mark.parametrize("name", ["causal-kv", "abd"])
-def test_a_healthy_store_opens_on_a_readable_stretch(tab, simulated, name):
-    simulated(name, operations=200)
+def assert_lanes_are_readable(tab):
+    tab.press("All processes")
+    tab.says(".legend", "request")
     assert 40 < count_events_in_view(tab) < 100
-    assert "request" in tab.text(".legend")
     assert any(text.startswith("write k") for text in list_texts(tab))
+
+
+def test_a_linearizable_store_opens_where_its_calls_overlap(tab, simulated):
+    assert simulated("abd", operations=200)["tab"] == "History"
+    calls = read_linearization(tab)
+    assert len(calls) > 8
+    assert any(other["left"] < one["right"] for one, other in pairwise(calls))
+    value = None
+    for call in calls:
+        _, verb, *_, argument = call["text"].removesuffix(" ?").split()
+        assert verb == "write" or value in (None, argument)
+        value = argument
+    assert_lanes_are_readable(tab)
+
+
+def test_a_causal_store_opens_on_the_read_that_is_not_linearizable(tab, simulated):
+    assert simulated("causal-kv", operations=200)["tab"] == "Sessions"
+    arrows = read_arrows(tab, "reads-from")
+    assert len(arrows) > 3
+    assert all(write.split()[1::2] == read.split()[1::2] for write, read in arrows)
+    (read,) = tab.page.locator(".sessions .marked text").all_text_contents()
+    assert read.replace("reads", "read") in tab.text(".sessions .callout")
+    assert_lanes_are_readable(tab)
 
 
 # Eventual consistency
@@ -201,11 +287,16 @@ def test_replicas_that_part_open_on_the_values_of_a_key(tab, simulated):
     assert tab.page.locator(".values .differ.wrong").count() == 1
 
 
-def test_healthy_replicas_open_where_they_differed_longest(tab, simulated):
+def test_healthy_replicas_show_their_longest_difference_and_end_agreed(tab, simulated):
     assert simulated("eventual-kv", seed=1)["tab"] == "Replicas"
     assert read_agreement(tab)[-2:] == ["differ", "agree"]
     assert len({values[-1] for values in read_values(tab).values()}) == 1
-    assert tab.page.locator(".values .fault text").all_text_contents() == ["down: n2"]
+    assert tab.page.locator(".values .fault text").all_text_contents() == [
+        "down: n2",
+        "down: n2",
+        "down: n1",
+    ]
+    assert "ends where they agree for good" in tab.text(".moment figcaption")
     assert tab.page.locator(".values .wrong").count() == 0
 
 

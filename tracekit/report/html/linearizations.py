@@ -24,6 +24,7 @@ from tracekit.base.arrays import (
     order_by,
     unique,
 )
+from tracekit.checks.consistency.linearizability.registers import written_once
 from tracekit.checks.consistency.subhistories import of_keys
 from tracekit.execution import Budget, Execution
 from tracekit.explain.why.orders import Linearization, linearize, prefix, timed_subhistories
@@ -52,10 +53,7 @@ def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
     is_busy = isin(np.arange(len(sizes)), order_by(-sizes)[:MAX_KEYS])
     busy = of_keys(subhistories, is_busy & (sizes > 0))
 
-    until = NEVER
-    if len(busy.key) > MAX_ORDERED:
-        begun = np.where(busy.actions.start == BEGINNING, busy.actions.end, busy.actions.start)
-        until = int(np.partition(begun, MAX_ORDERED)[MAX_ORDERED])
+    until = _find_limit(busy)
     early = prefix(busy, until)
     keys = unique(early.key[early.actions.end != NEVER]).tolist()
     budget = Budget(min(BUDGET_S, execution.options.budget_s))
@@ -77,6 +75,16 @@ def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
             picture["is_cut"] = bool(is_cut[key])
         pictures.append(picture)
     return {"picture": "linearizations", "keys": pictures, "total": len(sizes)}
+
+
+def _find_limit(busy: Subhistories) -> int:
+    """Returns the time up to which the keys are put in order. Unique values need no search."""
+    actions = busy.actions
+    is_cheap = len(busy.key) <= 10 * MAX_ORDERED and written_once(busy)[busy.key].all()
+    if is_cheap or len(busy.key) <= MAX_ORDERED:
+        return NEVER
+    begun = np.where(actions.start == BEGINNING, actions.end, actions.start)
+    return int(np.partition(begun, MAX_ORDERED)[MAX_ORDERED])
 
 
 def _find_share(sizes: Int64, room: int) -> int:
