@@ -94,6 +94,20 @@ def compute_cut(rows: list[Row], states: list[Row]) -> dict[str, int]:
     return cut
 
 
+def move_before_markers(rows: list[Row], cut: dict[str, int]) -> dict[str, int]:
+    """Undoes the arrival of each marker that is not yet sent, unless a transfer lies in between."""
+    sends = {row["message"]: row for row in rows if row["kind"] == "send"}
+    for process, end in cut.items():
+        earlier = [row for row in rows if row["process"] == process and row["seq"] < end]
+        for row in sorted(earlier, key=lambda row: -row["seq"]):
+            if row["name"] == "bank.transfer":
+                break
+            send = sends.get(row["message"]) if row["kind"] == "receive" else None
+            if send and send["seq"] >= cut.get(send["process"], len(rows)):
+                return move_before_markers(rows, cut | {process: row["seq"]})
+    return cut
+
+
 def compute_miscounted(rows: list[Row], cut: dict[str, int], channels: list[Row]) -> set[str]:
     """The transfers that are not in exactly one of the sender's state, the channel and the
     receiver's state.
@@ -154,7 +168,7 @@ def test_each_ledger_has_what_the_rows_say(name: str) -> None:
         assert snapshot.ledger.held == held
         cut = compute_cut(rows, states)
         assert snapshot.article.story and snapshot.article.story.moment
-        assert snapshot.article.story.moment["cut"] == cut
+        assert snapshot.article.story.moment["cut"] == move_before_markers(rows, cut)
         blamed = {message for message, flaw in list_flaws(snapshot) if flaw != ledger.NEVER_SENT}
         assert blamed == compute_miscounted(rows, cut, channels)
 

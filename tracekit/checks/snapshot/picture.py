@@ -22,7 +22,7 @@ def snapshot_picture(ledgers: Ledgers, number: int) -> Violation:
     states = ledgers.catalog.select(ledgers.r.states, number)
     rows = s.rows[states.at[:MAX_STATES]]
     rows = rows[s.execution.happens_before.lamport(rows).argsort(kind="stable")]
-    cut = ledgers.find_cut(states)
+    cut = _move_before_markers(s, ledgers.find_cut(states))
     counts = _count_included(s, cut)
     markers = _find_crossing_markers(s, cut)
     moment = None
@@ -38,7 +38,13 @@ def snapshot_picture(ledgers: Ledgers, number: int) -> Violation:
 
 
 def cut_before_markers(ledgers: Ledgers, number: int) -> dict[str, int]:
-    """Returns how many events each recorded state includes, without the marker that prompted it.
+    """Returns how many events each recorded state includes, without the marker that prompted it."""
+    cut = ledgers.find_cut(ledgers.catalog.select(ledgers.r.states, number))
+    return _count_included(ledgers.s, _move_before_markers(ledgers.s, cut))
+
+
+def _move_before_markers(s: Snapshots, cut: Int64) -> Int64:
+    """Moves a cut, in place, so that no marker crosses it backwards.
 
         A: | record  send marker
         B:                        receive marker | record
@@ -46,21 +52,15 @@ def cut_before_markers(ledgers: Ledgers, number: int) -> dict[str, int]:
     This snapshot is correct, but its cut has a receive without its send. A marker changes no
     state, so B's side moves in front of it. It never moves past a message of the computation.
     """
-    s = ledgers.s
-    cut = ledgers.find_cut(ledgers.catalog.select(ledgers.r.states, number))
-    sent, received, _ = s.execution.derive(_list_markers)
+    sent, received, next_step, _ = s.execution.derive(_list_markers)
     receiver = s.process[received]
-    computes = s.kind(Kind.SEND, Kind.RECEIVE) & ~s.own
-    computes[concat(sent, received)] = False
-    steps = np.flatnonzero(computes)
-    is_adjacent = np.searchsorted(steps, received) == np.searchsorted(steps, cut[receiver])
-    may_move = is_adjacent & (cut[receiver] < UNRECORDED)
+    may_move = (cut[receiver] <= next_step) & (cut[receiver] < UNRECORDED)
 
     # A process may forward markers before it records, so one move can call for another.
     while True:
         moves = may_move & (received < cut[receiver]) & (sent >= cut[s.process[sent]])
         if not moves.any():
-            return _count_included(s, cut)
+            return cut
         np.minimum.at(cut, receiver[moves], received[moves])
 
 
@@ -77,7 +77,7 @@ def _find_crossing_markers(s: Snapshots, cut: Int64) -> Int64:
 
     They are not part of any state.
     """
-    sent, received, lost = s.execution.derive(_list_markers)
+    sent, received, _, lost = s.execution.derive(_list_markers)
     sender_cut = cut[s.process[sent]]
     receiver_cut = cut[s.process[received]]
     crosses = (sent < sender_cut) != (received < receiver_cut)
@@ -85,10 +85,10 @@ def _find_crossing_markers(s: Snapshots, cut: Int64) -> Int64:
     return concat(sent[crosses], lost[lost < cut[s.process[lost]]])
 
 
-def _list_markers(execution: Execution) -> tuple[Int64, Int64, Int64]:
+def _list_markers(execution: Execution) -> tuple[Int64, Int64, Int64, Int64]:
     """Returns the positions of both ends of the algorithm's messages.
 
-    It also returns those of its sends that were never received.
+    It also returns the computation's next send or receive after each, and the sends that were lost.
     """
     s = execution.derive(Snapshots)
     edges = execution.happens_before.edges()
@@ -97,4 +97,8 @@ def _list_markers(execution: Execution) -> tuple[Int64, Int64, Int64]:
     is_marker = s.own & s.kind(Kind.SEND, Kind.RECEIVE)
     is_own = is_marker[sent] | is_marker[received]
     lost = s.positions[execution.messages.undelivered]
-    return sent[is_own], received[is_own], lost[is_marker[lost]]
+    computes = s.kind(Kind.SEND, Kind.RECEIVE) & ~s.own
+    computes[concat(sent[is_own], received[is_own])] = False
+    steps = concat(np.flatnonzero(computes), np.array([UNRECORDED]))
+    next_step = steps[np.searchsorted(steps, received[is_own])]
+    return sent[is_own], received[is_own], next_step, lost[is_marker[lost]]

@@ -36,18 +36,30 @@ export function crossing({ sent, received, process, index, marks }, cut, ignored
   return { inFlight, impossible, lost };
 }
 
-/** Where the cut crosses a lane: halfway between the last event inside it and the next. @param {any} scene @param {number} process @param {Cut} cut */
+/** Where the cut crosses a lane: halfway between the last event inside it and the next, or at the view's edge. @param {any} scene @param {number} process @param {Cut} cut */
 export function passes(scene, process, cut) {
   const lane = scene.events.lanes[process];
   const at = cut[process];
   const before = at ? scene.x(lane[at - 1]) : scene.left - 6;
-  return at < lane.length ? (before + scene.x(lane[at])) / 2 : Math.max(before + 12, scene.right);
+  const x = at < lane.length ? (before + scene.x(lane[at])) / 2 : Math.max(before + 12, scene.right);
+  return Math.min(scene.right + 4, Math.max(scene.left - 4, x));
+}
+
+/** The corners of the cut's line. It runs straight from lane to lane, since a message could seem to cross a step.
+ * @param {import("./drawing.js").Scene} scene @param {Cut} cut @returns {[number, number][]} */
+function traceCut(scene, cut) {
+  const lanes = scene.lanes.filter(({ process }) => cut[process] >= 0);
+  return lanes.flatMap((lane, k) => {
+    const x = passes(scene, lane.process, cut);
+    return [[x, k ? lane.middle : lane.top], [x, k + 1 < lanes.length ? lane.wire : lane.top + lane.height]];
+  });
 }
 
 /** Keeps labels off the cut and the first messages that cross it, where possible. @param {any} scene @param {Cut} cut @param {ReturnType<typeof crossing>} messages */
 export function reserveCut(scene, cut, { inFlight, impossible }) {
   const { events, labels } = scene;
-  for (const { process, top, height } of scene.lanes) if (cut[process] >= 0) labels.avoid(passes(scene, process, cut), top, passes(scene, process, cut), top + height);
+  const corners = traceCut(scene, cut);
+  corners.slice(1).forEach((corner, k) => labels.avoid(...corners[k], ...corner));
   for (const k of [...impossible, ...inFlight].slice(0, 20)) {
     labels.avoid(...[events.sent[k], events.received[k]].flatMap((event) => [scene.x(event), scene.lane.get(events.process[event])?.wire ?? 0]));
   }
@@ -56,13 +68,16 @@ export function reserveCut(scene, cut, { inFlight, impossible }) {
 /** @param {any} scene @param {Cut} cut @param {ReturnType<typeof crossing>} messages */
 export function drawCut(scene, cut, { inFlight, impossible }) {
   const { pen, colours, events, lanes } = scene;
-  const within = (/** @type {number} */ x) => Math.min(scene.right + 4, Math.max(scene.left - 4, x));
+  const corners = traceCut(scene, cut);
   scene.legend.add("cut");
   if (impossible.length) scene.legend.add("impossible");
   if (inFlight.length) scene.legend.add("inFlight");
   pen.fillStyle = colours.focus;
   pen.globalAlpha = 0.09;
-  for (const lane of lanes) if (cut[lane.process] >= 0) pen.fillRect(0, lane.top, within(passes(scene, lane.process, cut)), lane.height);
+  pen.beginPath();
+  for (const corner of corners) pen.lineTo(...corner);
+  for (const [, y] of corners.toReversed()) pen.lineTo(0, y);
+  pen.fill();
   pen.globalAlpha = 1;
   for (const [messages, colour, width] of [[inFlight, colours.holds, 1.8], [impossible, colours.violated, 2.6]]) {
     pen.strokeStyle = pen.fillStyle = colour;
@@ -78,11 +93,7 @@ export function drawCut(scene, cut, { inFlight, impossible }) {
   pen.strokeStyle = pen.fillStyle = colours.focus;
   pen.lineWidth = 2.5;
   pen.beginPath();
-  for (const lane of lanes.filter((/** @type {any} */ other) => cut[other.process] >= 0)) {
-    const x = within(passes(scene, lane.process, cut));
-    pen.lineTo(x, lane.top);
-    pen.lineTo(x, lane.top + lane.height);
-  }
+  for (const corner of corners) pen.lineTo(...corner);
   pen.stroke();
-  for (const lane of lanes) if (cut[lane.process] >= 0) pen.fillRect(within(passes(scene, lane.process, cut)) - 3.5, lane.middle - 7, 7, 14);
+  for (const lane of lanes) if (cut[lane.process] >= 0) pen.fillRect(passes(scene, lane.process, cut) - 3.5, lane.middle - 7, 7, 14);
 }
