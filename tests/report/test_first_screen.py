@@ -197,6 +197,7 @@ def test_every_check_and_assumption_is_listed_and_instructions_are_in_the_help(t
     assert "Click" not in tab.text("body")
     tab.press("Help")
     assert "Click an operation" in tab.text("dialog")
+    assert "Shift-click a second event" in tab.text("dialog")
     assert "Time runs to the right" in tab.text("dialog")
     tab.press("close")
 

@@ -11,6 +11,15 @@ import { Labels } from "./labels.js";
 export const FAULT_ROW = 17;
 const SUBDIVISIONS = 1000; // see holdings.py
 
+/** Lists the processes that have a band between two events.
+ * @param {{events: Scene["events"], phases: any, holdings: Record<string, Float64Array>[], faults: {spans: Fault[]}}} run @param {number} first @param {number} last @returns {number[]} */
+export function listBandOwners({ events, phases, holdings, faults }, first, last) {
+  const inPhase = [...events.processes.keys()].filter((process) => phases?.lanes[process].at[0] < last);
+  const holders = holdings.flatMap(({ holder, start, end }) => [...holder.filter((_, k) => start[k] < last * SUBDIVISIONS && end[k] > first * SUBDIVISIONS)]);
+  const hits = faults.spans.filter(({ process, start, end }) => process && start <= last && (end ?? last) > first);
+  return [...inPhase, ...holders, ...hits.map(({ process }) => events.processes.indexOf(process))];
+}
+
 /** Draws terms or views: pale, or strong while the process leads. @param {Scene} s @param {any} phases @returns {() => void} draws the labels */
 export function drawPhases(s, phases) {
   const { pen, colours } = s;

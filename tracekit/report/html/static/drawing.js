@@ -23,6 +23,7 @@ import { storyMessages } from "./story.js";
  */
 
 const TAU = 2 * Math.PI;
+const ONLY_A_HASH = /^is in state [\da-f]{4,}$/i;
 
 /** Draws the density of events where there are too many to tell apart. @param {Scene} s @param {import("./axis.js").Axis} axis @param {(value: number) => boolean} [where] limits the axis values to draw */
 export function drawDensity(s, axis, where) {
@@ -54,12 +55,17 @@ function measureHeadroom(s, lane) {
   return s.labels.headedLanes.has(lane.top) ? 12.5 : 3;
 }
 
+/** The invocation of the operation that is under way at an index of a lane. @param {Events} events @param {number} process @param {number} index */
+export function findOpenCall({ partner, lanes, kind }, process, index) {
+  const earlier = lanes[process].subarray(Math.max(0, index - 500), index).findLast((event) => partner.has(event));
+  return earlier !== undefined && kind[earlier] === INVOKE ? earlier : undefined;
+}
+
 /** The invocations of the operations in view: those that start or end there, and one that spans the view. @param {Scene} s @param {Lane} lane */
 function operationsOf(s, lane) {
-  const { partner, lanes } = s.events;
+  const { partner } = s.events;
   const [low] = /** @type {[number, number]} */ (s.spans.get(lane.process));
-  const earlier = lanes[lane.process].subarray(Math.max(0, low - 500), low).findLast((event) => partner.has(event));
-  const ends = [...(earlier !== undefined && s.events.kind[earlier] === INVOKE ? [earlier] : []), ...s.drawn(lane).filter((event) => partner.has(event))];
+  const ends = [findOpenCall(s.events, lane.process, low) ?? [], s.drawn(lane).filter((event) => partner.has(event))].flat();
   return new Set(ends.map((event) => Math.min(event, partner.get(event) ?? event)));
 }
 
@@ -96,6 +102,7 @@ export function placeOperations(s, strong) {
     return { begin, end, y: lane.middle, x, width, height: place || strong ? height : 3, open, text, place, wrong: blamed.has(begin) || blamed.has(end) };
   }));
   const draw = () => {
+    for (const { x, y, width, height } of s.story.length ? [] : placed) s.labels.take({ x, y: y - height / 2, width, height }); // keeps the events' names off
     pen.globalAlpha = quiet ? 0.55 : 1;
     for (const { x, y, width, height, open, wrong } of placed) {
       pen.fillStyle = colours.select;
@@ -207,7 +214,9 @@ function nameEvents(s, named) {
     const width = pen.measureText(text).width;
     const left = x + 3 + width <= s.right ? x + 3 : x - 3 - width;
     const tops = lane.wire > lane.middle ? [lane.wire + 8] : [lane.wire - 19, lane.wire + 8];
-    const place = left >= s.left && text.length <= 48 && s.labels.place([text], tops.map((top) => [left, top]), 11);
+    if (left < s.left || text.length > 48 || ONLY_A_HASH.test(text)) continue;
+    const clear = tops.filter((top) => s.labels.free({ x: left - 3, y: top - 2, width: width + 8, height: 15 })); // with room for the stem
+    const place = s.labels.place([text], clear.map((top) => [left, top]), 11);
     if (!place) continue;
     s.labels.backed([text], place, 11, colours.muted, colours.panel);
     pen.fillRect(x - 0.35, place[1] < lane.wire ? place[1] + 1 : lane.wire + 4, 0.7, 14);

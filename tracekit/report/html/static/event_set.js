@@ -5,8 +5,9 @@ export class EventSet {
   size = 0;
   #isMember;
 
-  /** @param {number} count how many events the page has @param {number[]} members */
+  /** @param {number} count how many events the page has @param {number[]} members those that it starts with */
   constructor(count, members = []) {
+    this.initial = members;
     this.#isMember = new Uint8Array(count);
     for (const event of members) this.add(event);
   }

@@ -9,7 +9,7 @@ import { listStoryEvents } from "./story.js";
  * @typedef {object} Finding see `page.schema.json`
  * @property {import("./drawing.js").Step[]} steps
  * @property {number} culprit
- * @property {{picture: string, index?: number | null} | null} moment
+ * @property {{picture: string, index?: number | null, leaders?: {from: string}[]} | null} moment
  * @property {string} verdict
  * @property {{event: number, label: string}[]} [around]
  * @property {import("./clocks.js").Clock | null} [clock]
@@ -61,16 +61,19 @@ export function chooseKeptEvents({ steps, verdict, moment, around = [] }, events
 }
 
 /**
- * Returns the first and the last of as many events as can be read, from just before the first message. It is null if all can.
- * @param {Finding} finding @param {import("./events.js").Events} events @returns {[number, number] | null}
+ * Chooses as many events as can be read: around the last election, or else from just before the first message. It is null if all can.
+ * @param {Finding} finding @param {import("./events.js").Events} events @returns {{first: number, last: number, cursor: number} | null}
  */
-export function chooseStretch({ clock, healthy }, events) {
+export function chooseStretch({ clock, healthy, moment }, events) {
   const hasVectors = clock?.components && !clock.abridged;
   const length = clock ? READABLE[hasVectors ? "vectors" : "numbers"] : READABLE.plain;
   if (!(clock || healthy) || events.count <= 1.5 * length) return null;
+  const elected = events.find(moment?.leaders?.at(-1)?.from ?? "");
+  const last = Math.min(events.count - 1, Math.max(length, elected + Math.round(length / 3)));
+  if (elected >= 0) return { first: last - length, last, cursor: elected };
   const firstSend = events.sent.length && !events.part ? events.sent[0] : 0;
   const first = firstSend < length / 2 ? 0 : Math.min(firstSend - 4, events.count - 1 - length);
-  return [first, first + length];
+  return { first, last: first + length, cursor: first + length };
 }
 
 /** The index of the log entry that a finding is about. @param {Finding} finding */

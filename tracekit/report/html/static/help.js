@@ -6,10 +6,11 @@ import { fullLegend } from "./legend.js";
 
 const MOUSE = [
   "Hover over an event to see what was recorded. Click it to see its past and future.",
+  "Shift-click a second event to see whether one happens before the other, and through which messages.",
   "Click an operation to see why it is allowed.",
   "Click a step of the story to go there and see its original line.",
   "Scroll to zoom the lanes, and drag to move them.",
-  "Drag the blue line to move the cursor or a cut. Hold Shift to move a whole cut.",
+  "Drag the blue line to move the cursor, or a blue handle to move a cut. Hold Shift to move a whole cut.",
   "Click a type of message below the lanes to hide it.",
   "Click a leader's bar, or a point of a chart, to see its events.",
 ];

@@ -50,11 +50,11 @@ export class Labels {
   }
 
   /**
-   * Writes lines at the first free position (left, top). Returns whether there was one.
+   * Writes lines at the first free position (left, top), off the lines if possible. Returns whether there was one.
    * @param {string[]} lines @param {[number, number][]} places @param {number} size the line height
    */
   write(lines, places, size) {
-    const place = this.place(lines, places, size);
+    const place = this.place(lines, places, size, false) ?? this.place(lines, places, size);
     if (place) lines.forEach((line, k) => this.pen.fillText(line, place[0], place[1] + size * (k + 0.8)));
     return place !== null;
   }

@@ -16,19 +16,18 @@ const OVERHANG = 200;
 export function drawMessages(s, shown, inferred) {
   const story = storyMessages(s);
   const inStory = new Set(story.map(String));
-  for (const ends of listMessages(s)) {
+  for (const ends of listMessages(s.events, s.lanes.flatMap(s.drawn))) {
     if (!inStory.has(String(ends))) drawMessage(s, ends, shown, inferred);
   }
   for (const ends of story) drawStoryArrow(s, ends, inferred);
   s.pen.globalAlpha = 1;
 }
 
-/** Lists both ends of the messages to and from the drawn events. @param {Scene} s */
-function listMessages(s) {
-  const { received, sent, arrival, departure, sibling, guesses } = s.events;
+/** Lists both ends of the messages to and from some events. @param {import("./events.js").Events} events @param {number[]} drawn @returns {number[][]} */
+export function listMessages({ received, sent, arrival, departure, sibling, guesses }, drawn) {
   const guessed = new Set();
   const messages = new Set();
-  for (const event of s.lanes.flatMap(s.drawn)) {
+  for (const event of drawn) {
     for (let k = arrival[event]; k >= 0 && received[k] === event; k++) messages.add(k);
     for (let k = departure[event]; k >= 0; k = sibling[k]) messages.add(k);
     for (const receive of guesses.receivesAt(event)) guessed.add(receive);

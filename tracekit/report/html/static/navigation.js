@@ -51,6 +51,11 @@ export class Navigation {
     this.#setCursor(cursor ?? this.#findImpliedCursor());
   }
 
+  /** Brings the cursor to where the open tab starts, unless the user has placed it. */
+  followTab() {
+    if (!this.isRoaming) this.#setCursor(this.#findImpliedCursor());
+  }
+
   /** Adds the place to a URL. @param {URLSearchParams} view */
   save(view) {
     const events = this.#events;
@@ -177,20 +182,21 @@ export class Navigation {
     this.report.showSelection();
   }
 
-  /** Where the cursor is unless it was moved by itself: at the selected event or step, the finding, or the end. */
+  /** Where the cursor is unless it was moved by itself: at the selected event or step, the finding, in the lanes' first view, or at the end. */
   #findImpliedCursor() {
-    const { given, finding } = this.report;
+    const { given, finding, frame } = this.report;
     const selected = this.cone ?? this.#steps[this.step];
     if (!selected && given) return cursorOn(given.cut);
     const event = (selected ?? this.#steps.at(finding.culprit))?.event;
-    return cursorAt(this.#events, event ?? this.#events.count - 1);
+    const inLanes = frame.view === "lanes" ? this.#viewport.stretch?.cursor : undefined;
+    return cursorAt(this.#events, event ?? inLanes ?? this.#events.count - 1);
   }
 
-  /** The cursor's event, if the user or a story has put it there and it is in view. */
+  /** The cursor's event, if it is in view and is not just at the end of the run. */
   #findCursorInView() {
     const [first, last] = this.#viewport.seen();
     const { event } = this.cursor;
-    const isPlaced = this.isRoaming || this.#steps.length;
+    const isPlaced = this.isRoaming || this.#steps.length || this.#viewport.stretch;
     return isPlaced && first <= event && event <= last ? event : undefined;
   }
 }

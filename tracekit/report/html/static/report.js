@@ -9,11 +9,11 @@ import { Dock } from "./dock.js";
 import { button, el, number, patchChildren, plural } from "./dom.js";
 import { EventSet } from "./event_set.js";
 import { chooseKeptEvents, chooseStretch, chooseView, findEntryInQuestion, fitStory, scrollToElement } from "./first_screen.js";
-import { Frame } from "./frame.js";
+import { Frame, fillsWindow } from "./frame.js";
 import { markId } from "./ids.js";
 import { LaneLegend } from "./legend.js";
 import { LinesPane } from "./lines.js";
-import { firstInView, listing } from "./listing.js";
+import { listInView, listMatches, listing } from "./listing.js";
 import { Minimap } from "./minimap.js";
 import { Navigation } from "./navigation.js";
 import { note } from "./note.js";
@@ -156,10 +156,7 @@ export class Report {
       location.hash = `#${this.article.id}?e=${encodeURIComponent(name)}`;
     };
     return new LinesPane({
-      pick: (event) => {
-        this.showView("lanes");
-        if (this.navigation.cone?.event !== event) this.navigation.pick(this.run.events.name(event));
-      },
+      pick: (event) => this.#pick(event),
       moveTo: (event) => this.navigation.moveTo(event),
       point: (event) => this.point(event),
       visit: this.served ? visit : undefined,
@@ -179,6 +176,7 @@ export class Report {
     if (!lines || viewport?.found?.size !== 0) return;
     viewport.found = new EventSet(this.run.events.count, lines.matchingEvents);
     viewport.draw();
+    this.#list();
   }
 
   /**
@@ -217,13 +215,30 @@ export class Report {
     else this.#annotate();
   }
 
-  /** Lists the events in view, unless a story or the list of checks is shown. Unchanged lines keep the focus. */
+  /** Lists the matches, or else the events in view unless a story or the list of checks is shown. Unchanged lines keep the focus. */
   #list() {
     const { run: { events }, viewport } = /** @type {any} */ (this);
-    const listed = viewport.found || !(viewport.story.length || this.article.querySelector(".checked")) ? firstInView(viewport) : [];
-    const lines = listed.map((event) => events.name(event) + events.words(event)).join();
-    if (lines !== this.listed) this.log.replaceChildren(...(listed.length ? listing(events, listed, Boolean(viewport.found), (name) => this.navigation.pick(name)) : []));
+    const cursor = this.navigation.cursor.event;
+    const showsLog = !(viewport.found || viewport.story.length || this.article.querySelector(".checked"));
+    const { title, listed } = showsLog ? listInView(viewport) : listMatches(viewport.found?.initial ?? [], cursor);
+    const lines = title + listed.map((event) => events.name(event) + events.words(event)).join();
+    if (lines !== this.listed) this.log.replaceChildren(...(listed.length ? listing(events, listed, title, (event) => this.#pick(event)) : []));
     this.listed = lines;
+    this.log.querySelectorAll("button").forEach((line, k) => line.setAttribute("aria-current", String(listed[k] === cursor)));
+  }
+
+  /** Selects an event in the lanes. @param {number} event */
+  #pick(event) {
+    this.showView("lanes");
+    if (this.navigation.cone?.event !== event) this.navigation.pick(this.run.events.name(event));
+  }
+
+  /** Puts matches first, where they are in sight, and the events in view last. On a phone, the side is too far down. */
+  #placeLog() {
+    const side = this.article.querySelector(".side");
+    const hasMatches = this.log.classList.toggle("matches", Boolean(this.viewport?.found));
+    if (hasMatches) (fillsWindow() ? side : this.article)?.prepend(this.log);
+    else side?.append(this.log);
   }
 
   #arrange() {
@@ -239,7 +254,8 @@ export class Report {
     const side = this.article.querySelector(".side");
     this.frame.moveTo(this.article);
     side?.prepend(this.why);
-    side?.append(this.details, this.log);
+    side?.append(this.details);
+    this.#placeLog();
     this.article.scrollTop = 0;
   }
 
@@ -284,6 +300,7 @@ export class Report {
     this.#listen();
     this.navigation.restore(view);
     this.#restoreView(view);
+    this.navigation.followTab();
     this.#resize();
     if (!view.size) this.#revealCulprit();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
@@ -317,6 +334,7 @@ export class Report {
     const { viewport } = this;
     if (!viewport || !this.finding || view === this.frame.view) return;
     this.frame.show(view);
+    this.navigation.followTab();
     viewport.show(viewport.window[0], viewport.window[1]);
     viewport.paint();
     this.changed();
@@ -489,6 +507,7 @@ export class Report {
     if (found.length) this.showView("lanes");
     viewport.found = query.trim() ? new EventSet(events.count, found) : null;
     viewport.draw();
+    this.#placeLog();
     this.#list();
     // A search for a finding's key must not lose the finding's moment.
     const current = this.navigation.cursor.event;
@@ -500,6 +519,8 @@ export class Report {
     if (found.length) {
       viewport.reveal(this.hit, true);
       this.navigation.moveTo(this.hit);
+      this.#list();
+      this.log.querySelector("[aria-current=true]")?.scrollIntoView({ block: "nearest" });
     }
     const lines = inLines.lines ? `, ${plural(inLines.lines, "line")}` : "";
     const among = run.events.part ? ` among the ${number(run.events.count)} in this report` : "";

@@ -20,6 +20,11 @@ export function storyMessages({ story, events: { arrival, sent } }) {
   return [...new Map(all.map((ends) => [ends.join(), ends])).values()];
 }
 
+/** The steps, with both ends of their arrows. @param {Pick<Scene, "story" | "events">} s */
+export function listStepsAndArrows(s) {
+  return [...s.story.map((step) => step.event), ...storyMessages(s).flat()];
+}
+
 /** The steps, with the other ends of their operations and messages, in ascending order. @param {Pick<Scene, "story" | "events">} s */
 export function listStoryEvents({ story, events }) {
   const ends = story.flatMap(({ event }) => [event, events.partner.get(event) ?? event]);

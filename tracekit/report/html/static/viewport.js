@@ -3,19 +3,19 @@
 
 import { d3 } from "./vendor/d3.js";
 import { orderAxis, storyAxis, timeAxis } from "./axis.js";
-import { FAULT_ROW, drawFaults, drawHoldings, drawPhases } from "./bands.js";
+import { FAULT_ROW, drawFaults, drawHoldings, drawPhases, listBandOwners } from "./bands.js";
 import { placeClocks } from "./clocks.js";
 import { el, shortened, timeText } from "./dom.js";
-import { drawCone, drawDensity, drawEvents, drawTooltip, makeHiddenTest, placeOperations } from "./drawing.js";
+import { drawCone, drawDensity, drawEvents, drawTooltip, findOpenCall, makeHiddenTest, placeOperations } from "./drawing.js";
 import { crossing, cutAt, drawCut, passes, reserveCut } from "./cut.js";
 import { drawCursor } from "./cursor.js";
 import { search } from "./events.js";
 import { Labels } from "./labels.js";
 import { MIN_HEIGHT, arrangeLanes, layout } from "./layout.js";
-import { drawMessages } from "./messages.js";
+import { drawMessages, listMessages } from "./messages.js";
 import { path } from "./order.js";
 import { drawAround } from "./around.js";
-import { drawServed, drawSteps, placeSteps, reserveSteps, stepPlaces } from "./story.js";
+import { drawServed, drawSteps, listStepsAndArrows, placeSteps, reserveSteps, stepPlaces } from "./story.js";
 import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 
 /** @typedef {import("./drawing.js").Step} Step */
@@ -47,7 +47,7 @@ export class Viewport {
   clock = null;
   /** The only events that are drawn, if the others are folded away. @type {number[] | null} */
   kept = null;
-  /** The first and the last event to open on, if there is no story. @type {[number, number] | null} */
+  /** The events to open on, if there is no story. @type {ReturnType<typeof import("./first_screen.js").chooseStretch>} */
   stretch = null;
   /** The last scene that was drawn. @type {any} */
   scene = null;
@@ -63,6 +63,8 @@ export class Viewport {
   crossing = null;
   /** The matches of the current search. @type {import("./event_set.js").EventSet | null} */
   found = null;
+  /** The processes that have had something in view since it last jumped, so that moving it by hand takes no lane away. @type {Set<number>} */
+  #active = new Set();
 
   /**
    * @param {any} run its events, phases, faults and time
@@ -88,7 +90,7 @@ export class Viewport {
       this.window = [from, to];
       this.draw();
       this.hooks.moved();
-    });
+    }).on("end", () => this.draw()); // new lanes wait until a drag ends
     d3.select(this.canvas).call(this.zoom).on("dblclick.zoom", null);
     this.canvas.addEventListener("wheel", (event) => { // horizontal scrolling, or Shift, pans
       this.keepOnly(null);
@@ -110,7 +112,7 @@ export class Viewport {
 
   /** Computes an axis unless it is cached. O(events). @param {string} name @param {Step[]} story */
   prepareAxis(name, story) {
-    const steps = story.map((step) => step.event);
+    const steps = listStepsAndArrows({ story, events: this.run.events });
     const key = name === "order" ? `order ${steps.join()} ${this.kept}` : name;
     if (!this.axes.has(key)) {
       if (this.axes.size > 3) this.axes.clear(); // each takes as much memory as the times of all events
@@ -150,6 +152,7 @@ export class Viewport {
   /** @param {Step[]} story @param {string} broken the colour of the steps that break the rule */
   setStory(story, broken) {
     this.story = story;
+    this.#active.clear();
     this.broken = broken;
     this.current = -1;
     this.canvas.setAttribute("aria-label", story.length
@@ -198,9 +201,10 @@ export class Viewport {
 
   /** Fits the view to the story with a margin, or else to the stretch or the whole run. */
   fit() {
+    this.#active.clear();
     if (this.kept) return this.show(-KEPT_MARGIN, this.kept.length - 1 + KEPT_MARGIN);
     const places = this.#listFitted().map((event) => this.axis.x[event]);
-    if (!places.length && this.stretch) return this.show(this.axis.x[this.stretch[0]] - 1, this.axis.reach[this.stretch[1]]);
+    if (!places.length && this.stretch) return this.show(this.axis.x[this.stretch.first] - 1, this.axis.reach[this.stretch.last] + 0.5);
     if (!places.length || this.run.events.count <= 16) return this.whole();
     const [from, to] = [Math.min(...places), Math.max(...places)];
     const margin = this.axisName === "order" ? Math.max(3, (to - from) * 0.08) : (to - from) * 0.08 || 1e6;
@@ -209,10 +213,10 @@ export class Viewport {
     return this.show(Math.min(from - margin, ...near.map((x) => x - margin / 2)), to + margin);
   }
 
-  /** The steps, both sides of the cut in each lane, and the messages in flight unless they reach far. @returns {number[]} */
+  /** The steps and their arrows, both sides of the cut in each lane, and the messages in flight unless they reach far. @returns {number[]} */
   #listFitted() {
     const { cut, crossing, run: { events } } = this;
-    const steps = this.story.map((step) => step.event);
+    const steps = listStepsAndArrows({ story: this.story, events });
     if (!steps.length || !cut) return steps;
     const sides = [...cut].flatMap((count, process) => (count < 0 ? [] : [...events.lanes[process].subarray(Math.max(0, count - 1), count + 1)]));
     const inFlight = crossing.inFlight.slice(0, MAX_FITTED).flatMap((/** @type {number} */ k) => [events.sent[k], events.received[k]]);
@@ -223,6 +227,7 @@ export class Viewport {
   /** Shows an event, or a range of them, with its neighbors. @param {number} event @param {number} last */
   around(event, last = event) {
     this.keepOnly(null);
+    this.#active.clear();
     const { reach } = this.axis;
     const margin = Math.max(40, Math.round((last - event) / 8));
     this.show(reach[Math.max(0, event - margin)], reach[Math.min(reach.length - 1, last + margin)]);
@@ -269,8 +274,7 @@ export class Viewport {
   /** The lane whose part of the cut is under the pointer. @param {MouseEvent} pointer */
   #laneAtCut(pointer) {
     if (!this.cut || !this.scene) return null;
-    const box = this.canvas.getBoundingClientRect();
-    const [x, y] = [pointer.clientX - box.left, pointer.clientY - box.top - this.top];
+    const [x, y] = [pointer.offsetX, pointer.offsetY - this.top];
     return this.scene.lanes.find((/** @type {import("./layout.js").Lane} */ lane) => y >= lane.top && y < lane.top + lane.height
       && Math.abs(passes(this.scene, lane.process, /** @type {any} */ (this.cut)) - x) < 8);
   }
@@ -342,8 +346,9 @@ export class Viewport {
 
   /** @returns {Set<number>} */
   get #storyProcesses() {
-    const marked = [...this.story, ...this.nearby.filter(({ label }) => label)].map(({ event }) => event);
-    return new Set([...marked, ...this.kept ?? []].map(this.run.laneOf).concat(this.served?.server ?? []));
+    const steps = listStepsAndArrows({ story: this.story, events: this.run.events });
+    const marked = this.nearby.filter(({ label }) => label).map(({ event }) => event);
+    return new Set([...steps, ...marked, ...this.kept ?? []].map(this.run.laneOf).concat(this.served?.server ?? []));
   }
 
   /** The selected events' processes matter most, then those that act or fail during the story. @param {number} process */
@@ -357,16 +362,38 @@ export class Viewport {
     return Number(search(lane, Math.min(...steps)) < search(lane, Math.max(...steps)));
   }
 
+  /** The processes with an event, an operation or a band in view, and those at the other end of a message. @returns {number[]} */
+  #listActive() {
+    const { run, run: { events }, axis, kept, window: [from, to] } = this;
+    const [first, last] = [Math.max(0, axis.event(from) - 1), axis.event(to)];
+    if (!kept && !events.complete(first, last)) return run.shown; // any of them may have events that the page lacks
+    const spans = /** @type {Uint32Array[]} */ (kept ? [] : events.lanes).map((lane) => axis.within(lane, from, to));
+    const busy = spans.flatMap(([low, high], p) => (low < high || findOpenCall(events, p, low) !== undefined ? [p] : []));
+    const drawn = last - first > FEW ? [] : busy.flatMap((p) => [...events.lanes[p].subarray(...spans[p])]);
+    const linked = listMessages(events, kept ?? drawn).flat().map((event) => events.process[event]);
+    return [...busy, ...linked, ...listBandOwners(run, first, last)];
+  }
+
+  /** The processes that need a lane: those with something in view or in the cut, unless the user has asked for more. @returns {number[]} */
+  #listNeeded() {
+    const { shown } = this.run;
+    const isNeeded = (/** @type {number} */ process) => this.#active.has(process) || (this.cut?.[process] ?? -1) >= 0;
+    if (this.laneSpec || this.isUnfolded || shown.every(isNeeded)) return shown;
+    if (!this.canvas.matches(":active") || !this.#active.size) this.#listActive().forEach((process) => this.#active.add(process));
+    return shown.filter(isNeeded);
+  }
+
   /** Lays out one lane per process. The processes of a group share a lane. @param {number} height */
   #layout(height) {
     const { events, shown, clients } = this.run;
     const inStory = this.#storyProcesses;
-    const storyFirst = new Set([...shown.filter((/** @type {number} */ p) => inStory.has(p)), ...inStory, ...shown]);
+    const storyFirst = new Set([...shown.filter((/** @type {number} */ p) => inStory.has(p)), ...inStory, ...this.#listNeeded()]);
+    const idle = shown.filter((/** @type {number} */ p) => !storyFirst.has(p));
     const rows = new Map(arrangeLanes(this.laneSpec, events.processes, [...storyFirst]).map((row) => [row.members[0], row]));
     const story = new Set([...rows].filter(([, row]) => row.members.some((p) => inStory.has(p))).map(([first]) => first));
     const isUnfolded = this.isUnfolded || (this.laneSpec !== "" && MIN_HEIGHT * rows.size <= height);
     const placed = layout([...rows.keys()], height, { story, clients, isUnfolded, interest: (p) => this.#interest(p) });
-    return { ...placed, lanes: placed.lanes.flatMap((lane) => {
+    return { ...placed, folded: placed.folded + idle.length, lanes: placed.lanes.flatMap((lane) => {
       const { name, members } = /** @type {{name: string, members: number[]}} */ (rows.get(lane.process));
       return members.map((process, k) => ({ ...lane, process, name: k ? "" : name }));
     }) };
