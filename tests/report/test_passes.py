@@ -129,12 +129,30 @@ def test_a_long_history_is_shown_where_its_calls_overlap(monkeypatch):
     (key,) = picture_of(analyze_rows(rows))["keys"]
     assert key["text"][key["focus"]] in ("read → 200", "read → 201", "write 200", "write 201")
     assert (len(key["text"]), key["total"]) == (40, 302)
-    assert key["before"] == str(key["first"] - 1) and not key["is_cut"]
+    assert key["states"][key["state"][0]] == str(key["first"] - 1) and not key["is_cut"]
     assert_points_lie_within_calls(key)
 
     repeated = [(client, f, "x", value % 3, *times) for client, f, _, value, *times in rows]
     (key,) = picture_of(analyze_rows(repeated))["keys"]
     assert key["is_cut"] and key["text"][:3] == ["write 0", "write 1", "write 2"]
+
+
+@pytest.mark.slow
+def test_long_values_are_told_apart():
+    pages = [f"{'Dear reader, ' * 9}this is draft {k}{', and more' * 9}" for k in range(3)]
+    rows = [("ann", "put", "x", page, 10 * k, 10 * k + 5) for k, page in enumerate(pages)]
+    (key,) = picture_of(analyze_rows([*rows, ("bob", "get", "x", pages[2], 21, 26)]))["keys"]
+    states = [key["states"][code] for code in key["state"]]
+    assert len(set(states)) == 4 and max(map(len, states)) <= 24
+    assert key["text"] == [*(f"write {state}" for state in states[1:4]), f"read → {states[3]}"]
+
+
+@pytest.mark.slow
+def test_reads_of_repeated_values_have_arrows_too():
+    rows = [("ann", "put", "x", k % 2, 10 * k, 10 * k + 1) for k in range(20)]
+    rows += [("bob", "get", "x", k % 2, 10 * k + 2, 10 * k + 3) for k in range(18, 20)]
+    picture = picture_of(analyze_rows(rows, expect="causal"))
+    assert len(picture["ties"]) == 2 and not picture["has_unmatched"]
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from tracekit.base.words import count
+from tracekit.base.words import count, shorten
 from tracekit.checks.consistency.history import DESCRIBED_BY_RESULT
 from tracekit.explain.why.explanation import MAX_MENTIONED, Phrases, Timing, sentence
 from tracekit.explain.why.orders import Linearization
@@ -19,6 +19,8 @@ from tracekit.results import WitnessEvent
 NEARBY = 8
 """How many updates on each side of an operation are compared with it."""
 INSERTIONS = ("enqueue", "push", "insert")
+MAX_STATE = 60
+"""Longer states are shortened."""
 
 
 def explain_position(
@@ -101,11 +103,7 @@ class _Story:
         effect = self.actions.effect[position]
         changes_state = effect != ANY and self.history.call(operation) != "drain"
         is_evident = self.is_register and effect != COMPUTED
-        state = (
-            self.linearization.describe_state(position + 1)
-            if changes_state and not is_evident
-            else ""
-        )
+        state = self._state(position + 1) if changes_state and not is_evident else ""
         return self.phrases.step(operation, f"{self.object} is then {state}" if state else "")
 
     def _operation(self, position: int) -> int:
@@ -114,6 +112,9 @@ class _Story:
     def _name(self, position: int) -> str:
         self.mentioned.add(position)
         return self.phrases.name(self._operation(position))
+
+    def _state(self, position: int) -> str:
+        return shorten(self.linearization.describe_state(position), MAX_STATE)
 
     def _updates_around(self, position: int) -> tuple[list[int], list[int]]:
         """The nearest updates of other operations before and after a position, nearest first."""
@@ -139,7 +140,7 @@ class _Story:
         else:
             clause = f"takes effect after {self._name(before[0])}"
 
-        state = self.linearization.describe_state(self.position)
+        state = self._state(self.position)
         if state:
             clause += f", {'so' if sees_last_update else 'when'} {self.object} is {state}"
             refused = self.actions.differs[self.position]

@@ -14,7 +14,6 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.immutable import immutable
-from tracekit.base.words import shorten
 from tracekit.checks.consistency.corrected_clocks import correct_clocks
 from tracekit.checks.consistency.findings import Findings
 from tracekit.checks.consistency.history import history_of
@@ -44,8 +43,6 @@ from tracekit.history.operations import BEGINNING, NEVER
 
 STEPS_PER_ENTRY = 400
 """The budget steps for following and replaying one operation in Python."""
-MAX_STATE = 60
-"""Longer states are shortened."""
 
 
 @immutable
@@ -91,13 +88,13 @@ class Linearization:
         code = int(self.states[position])
         choice = self.part.history.choice_or_default
         if isinstance(values, Values):
-            return "" if code in values.unseen else shorten(values.text(code), MAX_STATE)
+            return "" if code in values.unseen else values.text(code)
         partial = (
             choice.specification is None or choice.specification.narrow or choice.initial == "any"
         )
         if partial or choice.model.name in ("unique-ids", "bank", "echo"):
             return ""
-        return shorten(values.text(code), MAX_STATE)
+        return values.text(code)
 
     @cached_property
     def _by_operation(self) -> tuple[memoryview, memoryview]:

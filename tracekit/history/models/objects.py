@@ -36,10 +36,9 @@ def _text(member: Any) -> str:
 
 
 def _list(members: Any) -> str:
-    texts = [_text(member) for member in members]
-    if not texts:
-        return "empty"
-    return ", ".join(texts[:8]) + (f" and {len(texts) - 8} more" if len(texts) > 8 else "")
+    members = list(members)
+    more = f" and {len(members) - 8} more" if len(members) > 8 else ""
+    return ", ".join(map(_text, members[:8])) + more if members else "empty"
 
 
 def _number(value: Any) -> bool:

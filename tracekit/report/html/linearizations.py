@@ -10,6 +10,7 @@ picture is not to scale, and every start, point and end gets a place of its own.
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import numpy as np
@@ -24,22 +25,25 @@ from tracekit.base.arrays import (
     order_by,
     unique,
 )
+from tracekit.base.words import shorten_apart
 from tracekit.checks.consistency.linearizability.registers import written_once
-from tracekit.checks.consistency.subhistories import of_keys
+from tracekit.checks.consistency.subhistories import Subhistories, of_keys
 from tracekit.execution import Budget, Execution
 from tracekit.explain.why.orders import Linearization, linearize, prefix, timed_subhistories
 from tracekit.history.models import ANY
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
 from tracekit.inputs.find.table_parts import natural_order
 
-MAX_KEYS = 40
-MAX_SHOWN = 1_500
+MAX_KEYS = 64
+MAX_SHOWN = 3_000
 """The most operations of all keys together that a page carries."""
 MAX_ORDERED = 10_000
 """The most that are put in order. If the keys have more, only the first ones are."""
 BUDGET_S = 1.0
 STRETCH = 8
 """About this many operations are in view at once."""
+VALUE_WIDTH = 24
+VERB = re.compile(r"^(\S*(?: →)? ?)")
 
 
 def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
@@ -123,21 +127,31 @@ def _draw_order(order: Linearization, unconfirmed: Int64, most: int) -> dict[str
     first = max(0, min(focus - most // 2, len(calls) - most))
     shown = by_point[first : first + most]
 
-    steps = position[shown].tolist()
-    steps_before = position[by_point[:first]].max(initial=-1) + 1
+    # The state before the first call that is shown, and then after each.
+    steps_done = np.maximum.accumulate(concat(0, position[by_point] + 1))[first : first + most + 1]
+    _, examples, state = np.unique(order.states[steps_done], return_index=True, return_inverse=True)
+    states = [order.describe_state(step) for step in steps_done[examples].tolist()]
+    texts = [VERB.split(history.brief(call), maxsplit=1)[1:] for call in calls[shown]]
+    values = _shorten_values([value for _, value in texts])
     return {
         "first": first,
         "focus": focus - first,
         "interest": int(interest[focus]),
-        "before": order.describe_state(steps_before),
         "client": list(map(history.client, calls[shown])),
-        "text": list(map(history.brief, calls[shown])),
+        "text": [verb + value for (verb, _), value in zip(texts, values, strict=True)],
         "event": history.events(calls[shown]),
         "start": np.where(start == BEGINNING, -1, start_rank)[shown].tolist(),
         "point": np.where(position < 0, -1, point_rank)[shown].tolist(),
         "end": np.where(end == NEVER, -1, end_rank)[shown].tolist(),
-        "state": [order.describe_state(step + 1) if step >= 0 else "" for step in steps],
+        "state": state.tolist(),
+        "states": _shorten_values(states),
     }
+
+
+def _shorten_values(values: list[str]) -> list[str]:
+    """Keeps the part of each long value that tells it from the others."""
+    shortened = shorten_apart(values, VALUE_WIDTH)
+    return [value and short for value, short in zip(values, shortened, strict=True)]
 
 
 def _rate(start: Int64, end: Int64, is_update: Bool) -> Int64:

@@ -7,7 +7,7 @@ there is one. Each read brings the write that it saw, so that it has its arrow.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -48,16 +48,13 @@ def draw_sessions(
     anomaly = _find_anomaly(execution, checks)
     witness = _find_calls(history, anomaly) if anomaly else {}
 
-    shown = dict.fromkeys(witness.values())
-    sources: dict[int, int | None] = {}
-    for entry in _rank_entries(sessions, list(shown)).tolist():
-        call = int(sessions.operation[entry])
-        source = INITIAL if sessions.write[entry] else certificate.find_source(entry)
-        wanted = shown | dict.fromkeys([call] if source in (None, INITIAL) else [call, source])
-        if call in witness.values() or _fit(history, list(wanted)):
-            shown = wanted
-            if not sessions.write[entry]:
-                sources[call] = source
+    near = _find_nearest_entries(sessions, list(witness.values()))
+    sources = {
+        int(sessions.operation[entry]): certificate.find_source(entry)
+        for entry in near[~sessions.write[near]].tolist()
+    }
+    shown = _choose_calls(history, sessions.operation[near].tolist(), sources, witness.values())
+    sources = {read: write for read, write in sources.items() if read in shown}
 
     ties = [(write, read, READS_FROM) for read, write in sources.items() if write in shown]
     for edge in anomaly.edges if anomaly else ():
@@ -101,20 +98,31 @@ def _find_calls(history: History, violation: Violation) -> dict[str, int]:
     return calls
 
 
-def _rank_entries(sessions: Sessions, witness: list[int]) -> Int64:
-    """Returns the witness's entries, then the nearest reads of others' writes, and then the rest."""
-    is_foreign = (sessions.source >= 0) & (
-        sessions.session[np.maximum(sessions.source, 0)] != sessions.session
-    )
-    center = witness[-1] if witness else sessions.operation[is_foreign].min(initial=len(sessions))
-    distance = np.abs(sessions.operation - np.int64(center))
+def _find_nearest_entries(sessions: Sessions, witness: list[int]) -> Int64:
+    """Returns the witness's entries and those near its end, or else near the first read of a write."""
+    first_read = sessions.operation[sessions.source >= 0].min(initial=len(sessions))
+    distance = np.abs(sessions.operation - np.int64(witness[-1] if witness else first_read))
     distance[np.isin(sessions.operation, witness)] = -1
     near = np.argpartition(distance, min(NEARBY, len(distance)) - 1)[:NEARBY]
-    ranked: Int64 = near[order_by(distance[near] >= 0, ~is_foreign[near], distance[near], near)]
-    return ranked
+    nearest: Int64 = near[order_by(distance[near], near)]
+    return nearest
 
 
-def _fit(history: History, calls: list[int]) -> bool:
-    per_client = Counter(history.operations.process[calls].tolist())
-    is_narrow = max(per_client.values()) <= MAX_PER_CLIENT
-    return is_narrow and len(per_client) <= MAX_CLIENTS and len(calls) <= MAX_CALLS
+def _choose_calls(
+    history: History, near: list[int], sources: Mapping[int, int | None], witness: Collection[int]
+) -> list[int]:
+    """Returns the witness and as many near calls as fit, preferring reads of other clients' writes."""
+    client_of = history.operations.process
+
+    def with_source(call: int) -> list[int]:
+        source = sources.get(call)
+        return [call] if source is None or source == INITIAL else [call, source]
+
+    shown = dict.fromkeys(one for call in witness for one in with_source(call))
+    for calls in sorted(map(with_source, near), key=lambda calls: -len({*client_of[calls]})):
+        wanted = shown | dict.fromkeys(calls)
+        per_client = Counter(client_of[list(wanted)].tolist())
+        is_narrow = max(per_client.values()) <= MAX_PER_CLIENT
+        if is_narrow and len(per_client) <= MAX_CLIENTS and len(wanted) <= MAX_CALLS:
+            shown = wanted
+    return list(shown)

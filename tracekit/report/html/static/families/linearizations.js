@@ -1,14 +1,15 @@
 // @ts-check
 // A linearizable run: a stretch of one key's history, with the point at which each call takes effect.
 
-import { button, el, number, plural, shortened } from "../dom.js";
+import { button, el, number, shortened } from "../dom.js";
 import { describeStarts, drawHistory } from "./operations.js";
 
 /**
  * @typedef {object} Key see `linearizations.py`. Without an order, it has only `object` and `total`.
  * @property {string} object @property {number} total @property {boolean} is_cut
- * @property {number} first @property {number} focus @property {number} interest @property {string} before
- * @property {string[]} client @property {string[]} text @property {string[]} event @property {string[]} state
+ * @property {number} first @property {number} focus @property {number} interest
+ * @property {string[]} client @property {string[]} text @property {string[]} event
+ * @property {string[]} states @property {number[]} state an index into them before each call, and after the last
  * @property {number[]} start @property {number[]} point @property {number[]} end
  * @typedef {import("./operations.js").Data & {choice: URLSearchParams, changed: () => void}} Data `choice` is a part of the page's URL
  */
@@ -70,12 +71,9 @@ function cutStretch(key, from, to) {
   const operations = calls.slice(from, to).map((k) => ({ client: key.client[k], text: key.text[k], event: key.event[k],
     start: orNull(key.start[k]), point: orNull(key.point[k]), end: orNull(key.end[k]), skipped: 0, wrong: false }));
 
-  const effective = calls.slice(0, to).filter((k) => key.point[k] >= 0);
-  const previous = effective.findLast((k) => k < from);
-  const values = [{ value: previous === undefined ? key.before : key.state[previous], from: -1, to: Infinity },
-    ...effective.filter((k) => k >= from).map((k) => ({ value: key.state[k], from: key.point[k], to: Infinity }))];
-  const changes = values.filter(({ value }, k) => value !== values[k - 1]?.value);
-  const states = changes.map((state, k) => ({ ...state, to: changes[k + 1]?.from ?? Infinity })).filter(({ value }) => value);
+  const changes = calls.slice(from, to).filter((k) => key.state[k + 1] !== key.state[k]);
+  const starts = [{ value: key.states[key.state[from]], from: -1 }, ...changes.map((k) => ({ value: key.states[key.state[k + 1]], from: key.point[k] }))];
+  const states = starts.map((state, k) => ({ ...state, to: starts[k + 1]?.from ?? Infinity })).filter(({ value }) => value);
   return { object: key.object, wanted: null, total: key.total, operations, states };
 }
 
@@ -89,7 +87,7 @@ function describe(key, from, stretch, data) {
   const first = key.first + from;
   const notes = [
     operations.length < key.total && `Calls ${number(first + 1)} to ${number(first + operations.length)} of ${number(key.total)}.`,
-    key.event.length < key.total && `This report has ${plural(key.event.length, "call")} of it.`,
+    key.event.length < key.total && `The report has ${number(key.event.length)} of them, and result.linearization(key) in Python has all.`,
     key.is_cut && "Only the first part of the history was put in order.",
     operations.some(({ point, end }) => point !== null && end === null) && "A call without a response takes effect here.",
     operations.some(({ point }) => point === null) && "A call without a tick need not take effect.",
