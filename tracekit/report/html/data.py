@@ -421,8 +421,8 @@ class Report:
         return measured(self.result)
 
     @property
-    def ladder(self) -> list[list[Article]]:
-        """The consistency models that were checked, in columns from strong to weak."""
+    def ladder(self) -> list[Article]:
+        """The consistency models that were checked, from strong to weak."""
         return overview.ladder(self.articles)
 
     @property

@@ -67,22 +67,16 @@ def _title(group: Sequence[Article], held: Sequence[Article]) -> str:
     return what_holds(checks)
 
 
-def ladder(articles: Sequence[Article]) -> list[list[Article]]:
-    """The consistency models that were checked, in columns.
-
-    No model implies one in its own or an earlier column.
-    """
-    columns: dict[int, list[Article]] = {}
-    for article in articles:
-        if (
-            article.number == 1
-            and article.check.check in RELATED
-            and article.check.verdict != Verdict.NOT_APPLICABLE
-        ):
-            columns.setdefault(_depth(article.check.check), []).append(article)
-    return [
-        sorted(columns[depth], key=lambda article: article.check.check) for depth in sorted(columns)
+def ladder(articles: Sequence[Article]) -> list[Article]:
+    """The consistency models that were checked. None implies an earlier one."""
+    models = [
+        article
+        for article in articles
+        if article.number == 1
+        and article.check.check in RELATED
+        and article.check.verdict != Verdict.NOT_APPLICABLE
     ]
+    return sorted(models, key=lambda model: (_depth(model.check.check), model.check.check))
 
 
 @cache
