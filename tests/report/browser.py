@@ -111,7 +111,7 @@ class Tab:
 
     def picture(self) -> ElementTree.Element:
         """Everything that is drawn in the lanes."""
-        return ElementTree.parse(self.saved("SVG")).getroot()[0]
+        return ElementTree.parse(self.saved("SVG")).getroot()[-1][0]
 
     def places(self) -> dict[str, tuple[float, float]]:
         """Where in the window each text of the lanes stands."""

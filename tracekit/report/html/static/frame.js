@@ -1,13 +1,15 @@
 // @ts-check
 // The main view of an article. It shows one thing at a time: the family's picture, the lanes, or the details.
 
-import { button, el } from "./dom.js";
+import { button, el, svg } from "./dom.js";
 
 /** @typedef {"picture" | "lanes" | "details"} View */
 
 /** What a picture's caption and legend take, in pixels. */
 const CAPTION_HEIGHT = 62;
 const SCROLLBAR_WIDTH = 12;
+/** A row's name starts within this many pixels of its drawing's left edge. */
+const NAME_INDENT = 8;
 
 /** Whether the page fills the window exactly, as in `window.css`. On a phone and on paper it is a long column. */
 export function fillsWindow() {
@@ -47,6 +49,8 @@ export class Frame {
     this.#bar = el("div", { class: "bar" }, el("div", { class: "tabs" }, Object.values(this.#tabs), toCharts), tools);
     this.#footer = el("footer", {}, notes);
     this.stage.append(this.#footer);
+    this.picture.addEventListener("scroll", () => this.#pinNames());
+    new MutationObserver(() => this.#pinNames()).observe(this.picture, { childList: true, subtree: true });
 
     // The notes change with the view. If they could also shrink, the lanes would jump while the user zooms.
     new ResizeObserver(([{ contentRect }]) => {
@@ -95,7 +99,8 @@ export class Frame {
     const name = this.#pictureName;
     this.picture.hidden = view !== (name ? "picture" : "lanes");
     this.stage.hidden = view !== "lanes";
-    this.#tools.hidden = view !== "lanes";
+    this.#tools.hidden = view === "details";
+    for (const tool of this.#tools.children) tool.toggleAttribute("hidden", view !== "lanes" && !["PNG", "SVG"].includes(tool.textContent ?? ""));
     if (this.#details) this.#details.hidden = view !== "details";
 
     this.#tabs.picture.textContent = name;
@@ -103,6 +108,18 @@ export class Frame {
       tab.hidden = this.findView(each) !== each;
       tab.setAttribute("aria-pressed", String(each === view));
     }
+  }
+
+  /** Once a drawing has scrolled sideways, covers its left edge with a copy of the rows' names. CSS cannot make a part of an SVG sticky. */
+  #pinNames() {
+    const drawing = this.picture.querySelector("figure > svg:has(.name)");
+    if (!drawing || this.picture.querySelector(".pinned") || !this.picture.scrollLeft) return;
+    const { left, height } = drawing.getBoundingClientRect();
+    const names = [...drawing.querySelectorAll("text")].filter((text) => text.matches(".name") && text.getBBox().x < NAME_INDENT);
+    const width = Math.max(0, ...names.map((name) => name.getBoundingClientRect().right - left + NAME_INDENT));
+    const copies = names.map((name) => svg("text", { x: name.getAttribute("x"), y: name.getAttribute("y"), style: `font: ${getComputedStyle(name).font}` }, name.lastChild?.textContent));
+    const strip = svg("svg", { width, height, viewBox: drawing.getAttribute("viewBox"), preserveAspectRatio: "xMinYMin slice" }, copies);
+    drawing.before(el("div", { class: "pinned operations", "aria-hidden": "true", style: `translate: 0 ${getComputedStyle(drawing).marginTop}` }, strip));
   }
 
   /** A picture with a name has a tab of its own. One without lies above the lanes. */

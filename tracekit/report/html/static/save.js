@@ -3,7 +3,9 @@
 
 import { el } from "./dom.js";
 import { KINDS } from "./events.js";
-import { SvgPen } from "./svg.js";
+import { SvgPen, paintElement } from "./svg.js";
+
+/** @typedef {import("./viewport.js").Viewport} Viewport @typedef {import("./frame.js").Frame} Frame */
 
 /** @param {string} name @param {Blob} content */
 function download(name, content) {
@@ -12,16 +14,38 @@ function download(name, content) {
   setTimeout(() => URL.revokeObjectURL(address), 60_000);
 }
 
-/** @param {string} name @param {import("./viewport.js").Viewport} viewport */
-export function savePng(name, { canvas }) {
+/** @param {string} name @param {Viewport} viewport @param {Frame} frame */
+export function savePng(name, viewport, frame) {
+  const canvas = document.createElement("canvas");
+  paintView(viewport, frame, 2, (width, height) => Object.assign(canvas, { width, height }).getContext("2d"));
   canvas.toBlob((picture) => picture && download(`${name}.png`, picture));
 }
 
-/** @param {string} name @param {import("./viewport.js").Viewport} viewport */
-export function saveSvg(name, viewport) {
-  const pen = new SvgPen();
-  viewport.paint(pen);
-  download(`${name}.svg`, new Blob([pen.text(viewport.canvas.clientWidth, viewport.canvas.clientHeight)], { type: "image/svg+xml" }));
+/** @param {string} name @param {Viewport} viewport @param {Frame} frame */
+export function saveSvg(name, viewport, frame) {
+  const pen = paintView(viewport, frame, 1, (width, height) => new SvgPen(width, height));
+  download(`${name}.svg`, new Blob([pen.text()], { type: "image/svg+xml" }));
+}
+
+/**
+ * Lays out a copy of what the frame shows, without its controls and scrollbars, and paints it with a new pen, which it returns.
+ * @param {Viewport} viewport @param {Frame} frame @param {number} zoom @param {(width: number, height: number) => any} createPen
+ */
+function paintView(viewport, frame, zoom, createPen) {
+  const lanes = el("div", { class: "bleed", style: `width: ${viewport.canvas.clientWidth}px; height: ${viewport.canvas.clientHeight}px` });
+  const copy = (/** @type {Element} */ part) => (part === frame.stage ? [lanes, part.querySelector(".legend")?.cloneNode(true)] : part.firstChild?.cloneNode(true));
+  const shown = [frame.picture, frame.stage].filter((part) => part.offsetHeight && part.style.visibility !== "hidden");
+  const sheet = el("div", { class: "sheet", style: `max-width: ${frame.measureRoom().width}px` }, shown.sort((a, b) => a.offsetTop - b.offsetTop).map(copy));
+  frame.stage.after(sheet);
+  const { left, top, width, height } = sheet.getBoundingClientRect();
+  const pen = createPen(Math.floor(zoom * width), Math.floor(zoom * height));
+  const scale = new DOMMatrix().scale(zoom);
+  paintElement(pen, sheet, scale.translate(-left, -top));
+  pen.setTransform(scale.translate(lanes.offsetLeft, lanes.offsetTop));
+  pen.setLineDash([]);
+  if (lanes.isConnected) viewport.paint(Object.assign(pen, { globalAlpha: 1, lineWidth: 1, textAlign: "left" }));
+  sheet.remove();
+  return pen;
 }
 
 /** Saves one line per event, with all its recorded fields. @param {string} name @param {import("./events.js").Events} events @param {number[]} chosen */

@@ -38,7 +38,10 @@ function ring(moment, step, { theme, choose }) {
     const right = next.rank === node.next;
     const turn = (ranks.indexOf(next.rank) - ranks.indexOf(node.rank) + ranks.length) % ranks.length;
     const d = `M${x1} ${y1}${right ? `A${RADIUS} ${RADIUS} 0 ${Number(2 * turn > ranks.length)} 1` : `Q${(x1 + x2) / 2} ${(y1 + y2) / 2}`} ${x2} ${y2}`;
-    return svg("path", { class: right ? "next" : "next skips", d, "marker-end": "url(#tip)" });
+    const path = /** @type {SVGPathElement} */ (svg("path", { class: right ? "next" : "next skips", d }));
+    const [tip, base] = [10, 19].map((gap) => path.getPointAtLength(path.getTotalLength() - gap));
+    const [dx, dy] = [(tip.y - base.y) / 2, (base.x - tip.x) / 2];
+    return [path, svg("polygon", { class: "tip", points: [tip.x, tip.y, base.x + dx, base.y + dy, base.x - dx, base.y - dy] })];
   });
   /** Places a label outside the ring, and returns it with the position of a tag beyond it. @param {number} rank @param {string} text */
   const label = (rank, text) => {
@@ -56,7 +59,6 @@ function ring(moment, step, { theme, choose }) {
   const copies = new Set(nodes.filter((node) => node.holds).map((node) => node.host)).size;
   const count = ["no copy", "1 copy"][copies] ?? `${copies} copies`;
   return svg("svg", { class: "ring", width: WIDTH, height: HEIGHT, viewBox: `0 0 ${WIDTH} ${HEIGHT}` },
-    svg("defs", {}, svg("marker", { id: "tip", viewBox: "0 0 8 8", refX: 17, refY: 4, markerUnits: "userSpaceOnUse", markerWidth: 9, markerHeight: 9, orient: "auto" }, svg("path", { d: "M0 0L8 4L0 8z" }))),
     svg("circle", { class: "line", cx: WIDTH / 2, cy: HEIGHT / 2, r: RADIUS }), links,
     svg("text", { class: "more", x: WIDTH / 2, y: HEIGHT / 2 - 4, "text-anchor": "middle" }, `after step ${step + 1}`),
     moment.key && nodes.length < 16 && svg("text", { class: copies || !held.size ? "name" : "name lost", x: WIDTH / 2, y: HEIGHT / 2 + 14, "text-anchor": "middle" }, `${count} of ${key}`),

@@ -43,7 +43,7 @@ export function draw({ transactions, edges }, data) {
         svg("text", { class: "name", x: 10, y: LINE + 2 }, fitted(`${name} · ${event}`, 2 * half - 20, `600 12px ${theme.mono}`)),
         lines[k].map(([text, matters], line) => svg("text", { class: matters ? "matters" : "", x: 10, y: LINE * (line + 2) + 2 }, text)))),
       transactions.map(({ event }) => badgeAt(data, event, boxes[event].x - half + 8, boxes[event].y - tall - 3))),
-    el("ol", { class: "argument" }, edges.map(({ text }) => el("li", {}, traced(text)))));
+    el("ol", { class: "argument" }, edges.map(({ text }, k) => el("li", {}, `${letter(k)}. `, traced(text)))));
 }
 
 /** Lays out two columns: the other transactions snake down to the cycle, which runs down one column and up the other. @param {Transaction[]} transactions @param {Dependency[]} edges */
