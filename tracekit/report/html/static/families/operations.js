@@ -61,7 +61,7 @@ export function drawHistory(moment, data) {
   const allFit = unfolded.reduce((sum, row) => sum + measureRow(row), top) <= limit;
   const unplaced = unfolded.map((row) => ({ ...row, isFolded: !allFit && !inStory.has(row.client) && !data.isUnfolded }));
   const { rows, height } = stackRows(unplaced, top, limit);
-  const picture = svg("svg", { width, height: height + 22, class: "operations" },
+  const picture = svg("svg", { width, height: height + 22, viewBox: `0 0 ${width} ${height + 22}`, class: "operations" },
     gaps.map((gap) => svg("g", { class: "gap" }, svg("title", {}, `${plural(gap.skipped, "more operation")} started here`), svg("rect", { x: gap.from, y: 0, width: gap.to - gap.from, height: height + 20 }),
       svg("text", { x: (gap.from + gap.to) / 2, y: height + 16, "text-anchor": "middle" }, `+${gap.skipped}`))),
     states.length > 0 && svg("text", { class: "name", x: 4, y: 20 }, "value"),

@@ -16,6 +16,7 @@ const HELP = "Each row is one client's session, in its own order. An arrow leads
 const NOTE_HEIGHT = 60;
 const [MIN_ROW, MAX_ROW] = [56, 120];
 const DOT = 6;
+const MIN_SCALE = 0.8;
 const BENDS = [0, 40, -40, 70, -70]; // of an arrow, in the order in which they are tried
 const STAGGER = 0.4; // the least distance from a write to its reads in other rows, in columns
 
@@ -64,5 +65,7 @@ function drawSessions({ operations, ties, marked }, { width, height, theme, choo
   const lanes = rows.map(([event], r) => [
     svg("line", { x1: left - 20, x2: wide, y1: dots[event].y, y2: dots[event].y }),
     svg("text", { class: "name", x: 4, y: dots[event].y + 4 }, names[r])]);
-  return svg("svg", { class: "operations", width: wide, height: row * rows.length }, lanes, arrows, calls);
+  const high = row * rows.length;
+  const scale = Math.max(MIN_SCALE, width / wide);
+  return svg("svg", { class: "operations", width: wide * scale, height: high * scale, viewBox: `0 0 ${wide} ${high}` }, lanes, arrows, calls);
 }

@@ -18,7 +18,7 @@ const FAULT = 24;
 const BAR = 26;
 const MIN_ROW = 46;
 const MAX_ROW = 100;
-const MIN_COLUMN = 56;
+const MIN_COLUMN = 64;
 const GAP_SHARE = 0.5; // of a column's width
 const HELP = "Time runs to the right, not to scale. Each box is a replica's value from the event above it until its next one. Equal values have the same color.";
 
@@ -41,7 +41,7 @@ export function draw(moment, data) {
   const culprit = columns.findLastIndex(({ event }) => event && data.stepsAt(event).some(({ wrong }) => wrong));
   const isAtFault = (/** @type {Bar} */ { start, end, text }) => text === "differ" && start <= culprit && culprit < end;
 
-  const picture = svg("svg", { class: "operations values", width: x(columns.length), height },
+  const picture = svg("svg", { class: "operations values", width: x(columns.length), height, viewBox: `0 0 ${x(columns.length)} ${height}` },
     drawColumns(moment, x, height),
     hasWrites && [drawName("writes", TIMES + 8), columns.map((column, k) => drawWrite(column, k, canvas))],
     replicas.map(({ name, bars }, k) => svg("g", { class: "replica" }, drawName(name, rowAt(k)), bars.map((bar) => drawBar(bar, rowAt(k), "state", canvas)))),
