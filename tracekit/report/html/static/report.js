@@ -324,9 +324,10 @@ export class Report {
   }
 
   #revealCulprit() {
-    const { steps, culprit } = this.finding;
+    const { steps, culprit, healthy } = this.finding;
     scrollToElement(this.items[culprit]);
     scrollToElement(this.frame.picture.querySelector(`[data-step="${steps[culprit]?.number}"]`));
+    if (healthy) scrollToElement([...this.frame.picture.querySelectorAll(".marked, .agree")].at(-1));
   }
 
   /** @param {import("./frame.js").View} view */

@@ -90,7 +90,7 @@ function describe(key, from, stretch, data) {
     key.event.length < key.total && `The report has ${number(key.event.length)} of them, and result.linearization(key) in Python has all.`,
     key.is_cut && "Only the first part of the history was put in order.",
     operations.some(({ point, end }) => point !== null && end === null) && "A call without a response takes effect here.",
-    operations.some(({ point }) => point === null) && "A call without a tick need not take effect.",
+    operations.some(({ point }) => point === null) && "A call without a tick has no effect in this order.",
     operations.some(({ point, end }) => (point ?? -1) > (end ?? Infinity)) && "A tick lies behind its call by no more than the clocks may differ.",
     describeStarts(operations, data)];
   return [el("b", {}, `An order that explains ${shortened(key.object, 40)}`), el("span", {}, notes.filter(Boolean).join(" "))];
