@@ -26,12 +26,14 @@ def analyze_rows(rows, columns=COLUMNS, **options):
     return tracekit.analyze(pd.DataFrame(rows, columns=columns), **options)
 
 
-def assert_oracle_accepts(numbers, ops, model, family):
-    order = [ops[number] for number in numbers]
+def is_explained(order, model, family):
     if family:
-        assert explains(order, kv=family.oracle.get("kv", False))
-    else:
-        assert explains_object(order, *OBJECTS[model])
+        return explains(order, kv=family.oracle.get("kv", False))
+    return explains_object(order, *OBJECTS[model])
+
+
+def assert_oracle_accepts(numbers, ops, model, family):
+    assert is_explained([ops[number] for number in numbers], model, family)
     is_free = family is not None and family.oracle.get("nil_any")
     needed = {
         number
@@ -123,7 +125,6 @@ def test_an_order_that_fails_its_replay_is_never_shown(monkeypatch):
 @pytest.mark.slow
 def test_a_long_history_is_shown_where_its_calls_overlap(monkeypatch):
     monkeypatch.setattr(linearizations, "MAX_SHOWN", 40)
-    monkeypatch.setattr(linearizations, "MAX_ORDERED", 100)
     rows = [("ann", "put", "x", k, 10 * k, 10 * k + 5) for k in range(300)]
     rows += [("bob", "get", "x", k, 10 * k + 1, 10 * k + 6) for k in (200, 201)]
     (key,) = picture_of(analyze_rows(rows))["keys"]
@@ -135,6 +136,42 @@ def test_a_long_history_is_shown_where_its_calls_overlap(monkeypatch):
     repeated = [(client, f, "x", value % 3, *times) for client, f, _, value, *times in rows]
     (key,) = picture_of(analyze_rows(repeated))["keys"]
     assert key["is_cut"] and key["text"][:3] == ["write 0", "write 1", "write 2"]
+
+
+@pytest.mark.sweep(slow=4)
+@pytest.mark.parametrize("model", MODELS)
+def test_a_history_that_is_cut_off_anywhere_still_has_its_order(model, monkeypatch):
+    rng = random.Random(model)
+    passes = 0
+    while passes < 10:
+        ops, family = many.drawn(model, rng)
+        trace = histories.trace_of(ops, clock="true_time_ns")
+        result = tracekit.analyze(trace, model=histories.empty(model), checks=["*.linearizable"])
+        if not result:
+            continue
+        passes += 1
+        monkeypatch.setattr(linearizations, "MAX_UNIQUE", 0)
+        monkeypatch.setattr(linearizations, "MAX_STEPPED", rng.randrange(1, 5))
+        monkeypatch.setattr(linearizations, "MAX_SHOWN", rng.randrange(2, 6))
+        picture = linearizations.draw_linearizations(result.execution)
+        for key in picture["keys"] if picture else ():
+            assert "point" in key, ops
+            assert_points_lie_within_calls(key)
+            if key["first"] == 0:
+                ticked = zip(key["client"], key["point"], strict=True)
+                order = [ops[int(client[1:])] for client, point in ticked if point >= 0]
+                assert is_explained(order, model, family)
+
+
+@pytest.mark.slow
+def test_a_replay_of_large_states_ends_with_its_budget():
+    rows = [("ann", "add", "s", k, 10 * k, 10 * k + 5) for k in range(3000)]
+    read = ("bob", "read", "s", list(range(3000)), 30_000, 30_001)
+    result = analyze_rows([*rows, read], model="set", budget="1s")
+    assert result
+    with pytest.raises(TracekitError, match="no linearization"):
+        result.linearization()
+    assert len(picture_of(result)["keys"][0]["text"]) >= 1000
 
 
 @pytest.mark.slow

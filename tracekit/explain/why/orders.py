@@ -43,6 +43,9 @@ from tracekit.history.operations import BEGINNING, NEVER
 
 STEPS_PER_ENTRY = 400
 """The budget steps for following and replaying one operation in Python."""
+STEPS_PER_ELEMENT = 5
+SMALL_STATE = 200
+"""A replay keeps every state. One with more elements than this ends it if the budget is spent."""
 
 
 @immutable
@@ -303,7 +306,10 @@ def _follow_steps(part: Subhistories, initial: int, budget: Budget) -> Int64 | N
         else:
             layer = {state if effect == ANY else effect: state for state in layers[-1]}
         budget.take(STEPS_PER_CALL * max(len(layer) - 1, 0))
-        if not layer or (len(layer) > 1 and budget.left < 0):
+        size = sum(map(actions.values.size, layer))
+        budget.take(STEPS_PER_ELEMENT * size)
+        is_costly = len(layer) > 1 or size > SMALL_STATE
+        if not layer or (is_costly and budget.left < 0):
             return None
         layers.append(layer)
 

@@ -31,6 +31,10 @@ class Space(Protocol):
         """Describes a state for use in a sentence."""
         ...
 
+    def size(self, code: int) -> int:
+        """Estimates a state's memory, in elements."""
+        ...
+
     def successors(self, state: int, argument: int) -> Sequence[int]:
         """The possible states after a call; none if the call is refused."""
         ...

@@ -100,6 +100,11 @@ class States:
                 f"describe raised {type(error).__name__}: {error}", code, ""
             ) from error
 
+    def size(self, code: int) -> int:
+        """Estimates a state's memory, in elements."""
+        state = self.states[code]
+        return len(state) if isinstance(state, tuple | frozenset) else 1
+
     def successors(self, state: int, argument: int) -> tuple[int, ...]:
         """The possible states after a call; none if the call is refused.
 

@@ -221,6 +221,10 @@ class Values:
         place = np.flatnonzero(np.asarray(self.numbers) == number)
         return (self, int(place[0]) + 1) if len(place) else (replace(self, other=text), len(self))
 
+    def size(self, code: int) -> int:
+        """Estimates a value's memory, in elements of 32 bytes."""
+        return len(self.text(code)) // 32
+
     def successors(self, state: int, argument: int) -> tuple[int, ...]:
         """The value after an append; none if the old value is not a string.
 

@@ -26,19 +26,22 @@ from tracekit.base.arrays import (
     unique,
 )
 from tracekit.base.words import shorten_apart
+from tracekit.checks.consistency.linearizability.containers import distinct
 from tracekit.checks.consistency.linearizability.registers import written_once
-from tracekit.checks.consistency.subhistories import Subhistories, of_keys
+from tracekit.checks.consistency.subhistories import Subhistories, of_keys, select_entries
 from tracekit.execution import Budget, Execution
 from tracekit.explain.why.orders import Linearization, linearize, prefix, timed_subhistories
-from tracekit.history.models import ANY
+from tracekit.history.models import ABSENT, ANY
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
 from tracekit.inputs.find.table_parts import natural_order
 
 MAX_KEYS = 64
 MAX_SHOWN = 3_000
-"""The most operations of all keys together that a page carries."""
-MAX_ORDERED = 10_000
-"""The most that are put in order. If the keys have more, only the first ones are."""
+"""The most calls of all keys together that a page carries."""
+MAX_UNIQUE = 100_000
+"""Registers with unique values need no search, so this many of their calls are put in order."""
+MAX_STEPPED = 1_000
+"""Of one key that is replayed call by call. Each state of a set or a queue is a copy of it."""
 BUDGET_S = 1.0
 STRETCH = 8
 """About this many operations are in view at once."""
@@ -58,7 +61,7 @@ def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
     busy = of_keys(subhistories, is_busy & (sizes > 0))
 
     until = _find_limit(busy)
-    early = prefix(busy, until)
+    early = _cut_off(busy, until)
     keys = unique(early.key[early.actions.end != NEVER]).tolist()
     budget = Budget(min(BUDGET_S, execution.options.budget_s))
     orders = linearize(early, dict.fromkeys(keys, until), budget)
@@ -75,20 +78,41 @@ def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
         order = orders.get(key)
         if order and not order.is_prefix:
             own = unconfirmed[key_of[unconfirmed] == key]
-            picture |= _draw_order(order, own[history.operations.start[own] <= until], most)
+            picture |= _draw_order(order, own, until, most)
             picture["is_cut"] = bool(is_cut[key])
         pictures.append(picture)
     return {"picture": "linearizations", "keys": pictures, "total": len(sizes)}
 
 
 def _find_limit(busy: Subhistories) -> int:
-    """Returns the time up to which the keys are put in order. Unique values need no search."""
+    """Returns the time up to which the keys are put in order."""
     actions = busy.actions
-    is_cheap = len(busy.key) <= 10 * MAX_ORDERED and written_once(busy)[busy.key].all()
-    if is_cheap or len(busy.key) <= MAX_ORDERED:
+    if len(busy.key) <= MAX_UNIQUE and written_once(busy)[busy.key].all():
         return NEVER
     begun = np.where(actions.start == BEGINNING, actions.end, actions.start)
-    return int(np.partition(begun, MAX_ORDERED)[MAX_ORDERED])
+    stepped = begun[(busy.key == busy.sizes.argmax()) & (actions.argument != ANY)]
+    limits = [(begun, MAX_SHOWN), (stepped, MAX_STEPPED)]
+    times = [int(np.partition(own, most)[most]) for own, most in limits if len(own) > most]
+    return min(times, default=NEVER)
+
+
+def _cut_off(busy: Subhistories, until: int) -> Subhistories:
+    """Returns a short history that is linearizable too, and is the same up to some time.
+
+    A container stays linearizable if all calls about some elements are left out, so it loses the
+    elements that come later. In any other object, the calls that are under way become optional.
+    """
+    actions = busy.actions
+    is_early = actions.start <= until
+    if until != NEVER and distinct.decidable(select_entries(busy, is_early))[busy.key].all():
+        given, answered = busy.calls.given, busy.calls.answered
+        named = concat(given[is_early], answered[is_early])
+        elements = named[(named > ABSENT) & isin(named, given)]
+        is_about_them = isin(given, elements) | isin(answered, elements)
+        may_take_them = (actions.end == NEVER) & (given == ABSENT)
+        return select_entries(busy, is_early | is_about_them | may_take_them)
+    is_needed = (actions.effect != ANY) | (actions.end <= until)
+    return prefix(select_entries(busy, is_early & is_needed), until)
 
 
 def _find_share(sizes: Int64, room: int) -> int:
@@ -100,8 +124,8 @@ def _find_share(sizes: Int64, room: int) -> int:
     return int(sizes.max(initial=0))
 
 
-def _draw_order(order: Linearization, unconfirmed: Int64, most: int) -> dict[str, Any]:
-    """Describes at most `most` calls around the most telling stretch.
+def _draw_order(order: Linearization, unconfirmed: Int64, until: int, most: int) -> dict[str, Any]:
+    """Describes at most `most` calls around the most telling stretch before `until`.
 
     unconfirmed: the key's calls that failed or got no response. Some of them take no effect.
     """
@@ -120,11 +144,11 @@ def _draw_order(order: Linearization, unconfirmed: Int64, most: int) -> dict[str
     # Among equal times, the order decides. So a start never lies behind its point.
     ranks = inverse_permutation(order_by(np.concatenate([start, point, end]), np.tile(position, 3)))
     start_rank, point_rank, end_rank = np.split(ranks, 3)
-    by_point = order_by(point_rank)
+    by_point = order_by(point_rank)[: max(1, np.count_nonzero(point <= until))]
     is_update = (position >= 0) & (order.part.actions.effect[position] != ANY)
     interest = _rate(start[by_point], end[by_point], is_update[by_point])
     focus = int(interest.argmax())
-    first = max(0, min(focus - most // 2, len(calls) - most))
+    first = max(0, min(focus - most // 2, len(by_point) - most))
     shown = by_point[first : first + most]
 
     # The state before the first call that is shown, and then after each.

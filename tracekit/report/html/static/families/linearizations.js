@@ -88,7 +88,7 @@ function describe(key, from, stretch, data) {
   const notes = [
     operations.length < key.total && `Calls ${number(first + 1)} to ${number(first + operations.length)} of ${number(key.total)}.`,
     key.event.length < key.total && `The report has ${number(key.event.length)} of them, and result.linearization(key) in Python has all.`,
-    key.is_cut && "Only the first part of the history was put in order.",
+    key.is_cut && "The order explains only the first part of the history.",
     operations.some(({ point, end }) => point !== null && end === null) && "A call without a response takes effect here.",
     operations.some(({ point }) => point === null) && "A call without a tick has no effect in this order.",
     operations.some(({ point, end }) => (point ?? -1) > (end ?? Infinity)) && "A tick lies behind its call by no more than the clocks may differ.",
