@@ -166,8 +166,9 @@ def test_a_history_that_is_cut_off_anywhere_still_has_its_order(model, monkeypat
 @pytest.mark.slow
 def test_a_replay_of_large_states_ends_with_its_budget():
     rows = [("ann", "add", "s", k, 10 * k, 10 * k + 5) for k in range(3000)]
-    read = ("bob", "read", "s", list(range(3000)), 30_000, 30_001)
-    result = analyze_rows([*rows, read], model="set", budget="1s")
+    result = tracekit.analyze(
+        [*rows, ("bob", "read", "s", [*range(3000)], 30_000, 30_001)], budget="1s"
+    )
     assert result
     with pytest.raises(TracekitError, match="no linearization"):
         result.linearization()

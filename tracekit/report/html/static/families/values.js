@@ -9,7 +9,7 @@ import { el, fitted, number, plural, shortened, svg, timeText, traced, widthOf }
  * @typedef {{event?: string, time?: number | null, write?: string[], skipped?: number}} Column
  * @typedef {{key: string, unit: string, total: number, ends_agreed: boolean, gone: string[], columns: Column[], replicas: {name: string, bars: Bar[]}[], agreement: Bar[], faults: Bar[]}} Moment see `values.py`
  * @typedef {import("../badge.js").Story & {width: number, height: number, theme: any, reveal: (event: string) => void}} Data
- * @typedef {{x: (column: number) => number, data: Data}} Canvas
+ * @typedef {{x: (column: number) => number, right: number, data: Data}} Canvas
  */
 
 const TIMES = 20;
@@ -28,7 +28,7 @@ export function draw(moment, data) {
   const names = ["replicas", ...replicas.map(({ name }) => shortened(name, 18))];
   const left = 16 + Math.max(...names.map((name) => widthOf(name, `600 12px ${data.theme.mono}`)));
   const x = makeScale(columns, left, data.width);
-  const canvas = { x, data };
+  const canvas = { x, right: x(columns.length), data };
 
   const hasWrites = columns.some(({ write }) => write);
   const top = TIMES + (hasWrites ? WRITES : 0);
@@ -98,10 +98,10 @@ function drawWrite({ event, write }, k, { x, data }) {
 }
 
 /** @param {Bar} bar @param {number} top @param {string} kind @param {Canvas} canvas @param {number} height */
-function drawBar({ start, end, text, event, caption, colour }, top, kind, { x, data }, height = BAR) {
+function drawBar({ start, end, text, event, caption, colour }, top, kind, { x, right, data }, height = BAR) {
   const width = Math.max(4, x(end) - x(start) - 2);
   const isWrong = event && data.stepsAt(event).some(({ wrong }) => wrong);
-  const room = kind === "fault" ? data.width - x(start) : width;
+  const room = kind === "fault" ? right - x(start) : width;
   return svg("g", { class: `${kind}${isWrong ? " wrong" : ""}`, style: colour && `--phase: ${data.theme.phase(colour)}`, onclick: event && (() => data.reveal(event)) },
     svg("title", {}, [event, caption, text].filter(Boolean).join(": ")),
     svg("rect", { x: x(start), y: top, width, height, rx: 4 }),
