@@ -44,8 +44,7 @@ def assert_oracle_accepts(numbers, ops, model, family):
 
 
 def assert_points_lie_within_calls(key):
-    calls = zip(key["start"], key["point"], key["end"], strict=True)
-    calls = [call for call in calls if call[1] >= 0]
+    calls = list(zip(key["start"], key["point"], key["end"], strict=True))
     assert all(start < point and (point < end or end < 0) for start, point, end in calls)
     assert all(one[1] < other[1] for one, other in pairwise(calls))
 
@@ -77,8 +76,7 @@ def test_the_oracle_accepts_every_linearization(model):
 
         picture = linearizations.draw_linearizations(result.execution)
         for key in picture["keys"] if picture else ():
-            ticked = [one for one, at in zip(key["client"], key["point"], strict=True) if at >= 0]
-            assert ticked == list(frame.client)
+            assert key["client"] == list(frame.client)
             assert_points_lie_within_calls(key)
 
 
@@ -155,11 +153,9 @@ def test_a_history_that_is_cut_off_anywhere_still_has_its_order(model, monkeypat
         monkeypatch.setattr(linearizations, "MAX_SHOWN", rng.randrange(2, 6))
         picture = linearizations.draw_linearizations(result.execution)
         for key in picture["keys"] if picture else ():
-            assert "point" in key, ops
             assert_points_lie_within_calls(key)
             if key["first"] == 0:
-                ticked = zip(key["client"], key["point"], strict=True)
-                order = [ops[int(client[1:])] for client, point in ticked if point >= 0]
+                order = [ops[int(client[1:])] for client in key["client"]]
                 assert is_explained(order, model, family)
 
 
@@ -239,3 +235,11 @@ def test_replicas_are_the_servers_that_stay(tmp_path):
     picture = picture_of(result)
     assert [one["name"] for one in picture["replicas"]] == ["db1", "db2"]
     assert (picture["gone"], picture["agreement"][-1]["text"]) == (["db3"], "agree")
+
+
+@pytest.mark.slow
+def test_a_point_follows_its_response_only_within_the_skew():
+    rows = [("ann", "put", "x", 1, 10_000, 11_000), ("bob", "get", "x", 1, 9_000, 9_500)]
+    frame = tracekit.analyze(rows, skew="1us").linearization()
+    assert list(frame.client) == ["ann", "bob"]
+    assert frame.end.iloc[1] < frame.point.iloc[1] <= frame.end.iloc[1] + 1_000

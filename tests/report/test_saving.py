@@ -12,8 +12,8 @@ import pytest
 
 import tracekit
 from tests.report.browser import Tab
+from tests.report.orders import ONCE, write_page
 from tests.report.stalls import LINES, write_stuck_log
-from tests.report.test_ids import ONCE, write_page
 from tracekit.protocols import Simulation, protocols
 from tracekit.report.html import write_report
 

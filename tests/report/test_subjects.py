@@ -22,7 +22,7 @@ READ_LOGS = """(rows) => Object.fromEntries(rows.map((row) => [
 ]))"""
 READ_CALLS = """(calls) => calls.map((call) => {
   const { left, right } = call.querySelector("rect").getBoundingClientRect();
-  const tick = call.querySelector(".point")?.getBoundingClientRect().x;
+  const tick = call.querySelector(".point").getBoundingClientRect().x;
   return { text: call.querySelector("title").textContent, left, right, tick };
 })"""
 READ_ARROWS = """(arrows) => arrows.map(({ dataset }) => [dataset.from, dataset.to]
@@ -40,7 +40,7 @@ TIMED_STORE = (
     None,
     ("0,9,a,put,x,1,ok 1,8,b,put,x,2,ok 10,11,b,get,x,1,ok "
      + " ".join(f"{10 * k},{10 * k + 1},a,put,y,{k},ok" for k in range(2, 40))
-     + " 205,207,c,put,y,99,timeout 305,306,b,get,y,99,ok"),
+     + " 205,207,c,put,y,99,timeout 305,306,b,get,y,99,ok 307,308,c,put,y,98,timeout"),
 )  # fmt: skip
 STALE_STORE = (STORE[0], STORE[1], "1,a,put,x,1 2,a,put,x,2 3,b,get,x,1 4,b,get,x,2")
 REPLICAS = (
@@ -130,9 +130,9 @@ def read_agreement(tab):
 
 
 def read_linearization(tab):
-    """The calls that take effect, in the order of their ticks. Each tick must lie within its bar."""
+    """The calls in the order of their ticks. Each tick must lie within its bar."""
     calls = tab.page.locator(".linearization .operation").evaluate_all(READ_CALLS)
-    ticked = sorted((call for call in calls if call["tick"]), key=lambda call: call["tick"])
+    ticked = sorted(calls, key=lambda call: call["tick"])
     assert all(call["left"] < call["tick"] < call["right"] for call in ticked)
     return ticked
 
@@ -172,6 +172,7 @@ def test_a_linearizable_table_opens_where_a_timed_out_write_took_effect(tab, des
     texts = [call["text"] for call in read_linearization(tab)]
     at = texts.index("c: write 99 ?")
     assert texts[at - 1 : at + 3] == ["a: write 30", "c: write 99 ?", "b: read → 99", "a: write 31"]
+    assert "Left out: 1 call that failed or had no effect" in tab.text(".moment figcaption")
 
     tab.press("earlier")
     assert "c: write 99 ?" not in [call["text"] for call in read_linearization(tab)]

@@ -4,8 +4,9 @@
     c1       [write 1|  ]        [write| 2 ?        ...
     c2           [  read → 1|  ]           [read| → 2]
 
-A page cannot search, so it carries an order for each of the busiest keys. Times are ranks: the
-picture is not to scale, and every start, point and end gets a place of its own.
+A page cannot search, so it carries an order for each of the busiest keys. Calls without an effect
+are left out, since an outage has hundreds. Times are ranks: the picture is not to scale, and every
+start, point and end gets a place of its own.
 """
 
 from __future__ import annotations
@@ -19,7 +20,6 @@ from tracekit.base.arrays import (
     Bool,
     Int64,
     concat,
-    difference,
     inverse_permutation,
     isin,
     order_by,
@@ -32,7 +32,7 @@ from tracekit.checks.consistency.subhistories import Subhistories, of_keys, sele
 from tracekit.execution import Budget, Execution
 from tracekit.explain.why.orders import Linearization, linearize, prefix, timed_subhistories
 from tracekit.history.models import ABSENT, ANY
-from tracekit.history.operations import BEGINNING, NEVER, Outcome
+from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.inputs.find.table_parts import natural_order
 
 MAX_KEYS = 64
@@ -47,6 +47,7 @@ STRETCH = 8
 """About this many operations are in view at once."""
 VALUE_WIDTH = 24
 VERB = re.compile(r"^(\S*(?: →)? ?)")
+"""What precedes the value in ``write 3`` and in ``read → 3``."""
 
 
 def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
@@ -70,16 +71,13 @@ def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
     key_of, _ = history.keys
     totals = np.bincount(key_of)
     is_cut = busy.having((busy.actions.end > until) & (busy.actions.end != NEVER))
-    unconfirmed = np.flatnonzero(history.operations.outcome != Outcome.OK)
-    most = _find_share(totals[keys], MAX_SHOWN)
+    most = _find_share(early.sizes[keys], MAX_SHOWN)
     pictures = []
     for key in sorted(keys, key=lambda key: natural_order(history.key_name(key))):
         picture = {"object": history.key_name(key), "total": int(totals[key])}
         order = orders.get(key)
         if order and not order.is_prefix:
-            own = unconfirmed[key_of[unconfirmed] == key]
-            picture |= _draw_order(order, own, until, most)
-            picture["is_cut"] = bool(is_cut[key])
+            picture |= _draw_order(order, until, most) | {"is_cut": bool(is_cut[key])}
         pictures.append(picture)
     return {"picture": "linearizations", "keys": pictures, "total": len(sizes)}
 
@@ -124,40 +122,35 @@ def _find_share(sizes: Int64, room: int) -> int:
     return int(sizes.max(initial=0))
 
 
-def _draw_order(order: Linearization, unconfirmed: Int64, until: int, most: int) -> dict[str, Any]:
-    """Describes at most `most` calls around the most telling stretch before `until`.
-
-    unconfirmed: the key's calls that failed or got no response. Some of them take no effect.
-    """
+def _draw_order(order: Linearization, until: int, most: int) -> dict[str, Any]:
+    """Describes at most `most` calls around the most telling stretch before `until`."""
     history = order.part.history
     ordered = order.part.actions.operation
     # A drain takes effect once for each element, and is drawn at the last one.
-    last_steps = np.flatnonzero(concat(ordered[1:] != ordered[:-1], True))
-    idle = difference(unconfirmed, ordered)
-    calls = concat(ordered[last_steps], idle)
-    position = concat(last_steps, np.full(len(idle), -1))
+    steps = np.flatnonzero(concat(ordered[1:] != ordered[:-1], True))
+    steps = steps[: max(1, np.count_nonzero(order.points[steps] <= until))]
+    calls = ordered[steps]
     start = history.operations.start[calls]
     end = history.operations.end[calls]
-    known_time = np.where(start == BEGINNING, end, start)
-    point = np.where(position >= 0, order.points[position], known_time)
 
     # Among equal times, the order decides. So a start never lies behind its point.
-    ranks = inverse_permutation(order_by(np.concatenate([start, point, end]), np.tile(position, 3)))
-    start_rank, point_rank, end_rank = np.split(ranks, 3)
-    by_point = order_by(point_rank)[: max(1, np.count_nonzero(point <= until))]
-    is_update = (position >= 0) & (order.part.actions.effect[position] != ANY)
-    interest = _rate(start[by_point], end[by_point], is_update[by_point])
+    times = np.concatenate([start, order.points[steps], end])
+    start_rank, point_rank, end_rank = np.split(
+        inverse_permutation(order_by(times, np.tile(steps, 3))), 3
+    )
+    interest = _rate(start, end, order.part.actions.effect[steps] != ANY)
     focus = int(interest.argmax())
-    first = max(0, min(focus - most // 2, len(by_point) - most))
-    shown = by_point[first : first + most]
+    first = max(0, min(focus - most // 2, len(calls) - most))
+    shown = slice(first, first + most)
 
     # The state before the first call that is shown, and then after each.
-    steps_done = np.maximum.accumulate(concat(0, position[by_point] + 1))[first : first + most + 1]
+    steps_done = concat(0, steps + 1)[first : first + most + 1]
     _, examples, state = np.unique(order.states[steps_done], return_index=True, return_inverse=True)
     states = [order.describe_state(step) for step in steps_done[examples].tolist()]
     texts = [VERB.split(history.brief(call), maxsplit=1)[1:] for call in calls[shown]]
     values = _shorten_values([value for _, value in texts])
     return {
+        "length": len(calls),
         "first": first,
         "focus": focus - first,
         "interest": int(interest[focus]),
@@ -165,7 +158,7 @@ def _draw_order(order: Linearization, unconfirmed: Int64, until: int, most: int)
         "text": [verb + value for (verb, _), value in zip(texts, values, strict=True)],
         "event": history.events(calls[shown]),
         "start": np.where(start == BEGINNING, -1, start_rank)[shown].tolist(),
-        "point": np.where(position < 0, -1, point_rank)[shown].tolist(),
+        "point": point_rank[shown].tolist(),
         "end": np.where(end == NEVER, -1, end_rank)[shown].tolist(),
         "state": state.tolist(),
         "states": _shorten_values(states),

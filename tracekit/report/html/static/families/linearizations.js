@@ -1,13 +1,13 @@
 // @ts-check
 // A linearizable run: a stretch of one key's history, with the point at which each call takes effect.
 
-import { button, el, number, shortened } from "../dom.js";
+import { button, el, number, plural, shortened } from "../dom.js";
 import { describeStarts, drawHistory } from "./operations.js";
 
 /**
  * @typedef {object} Key see `linearizations.py`. Without an order, it has only `object` and `total`.
  * @property {string} object @property {number} total @property {boolean} is_cut
- * @property {number} first @property {number} focus @property {number} interest
+ * @property {number} length @property {number} first @property {number} focus @property {number} interest
  * @property {string[]} client @property {string[]} text @property {string[]} event
  * @property {string[]} states @property {number[]} state an index into them before each call, and after the last
  * @property {number[]} start @property {number[]} point @property {number[]} end
@@ -69,7 +69,7 @@ function cutStretch(key, from, to) {
   const orNull = (/** @type {number} */ time) => (time < 0 ? null : time);
   const calls = [...key.event.keys()];
   const operations = calls.slice(from, to).map((k) => ({ client: key.client[k], text: key.text[k], event: key.event[k],
-    start: orNull(key.start[k]), point: orNull(key.point[k]), end: orNull(key.end[k]), skipped: 0, wrong: false }));
+    start: orNull(key.start[k]), point: key.point[k], end: orNull(key.end[k]), skipped: 0, wrong: false }));
 
   const changes = calls.slice(from, to).filter((k) => key.state[k + 1] !== key.state[k]);
   const starts = [{ value: key.states[key.state[from]], from: -1 }, ...changes.map((k) => ({ value: key.states[key.state[k + 1]], from: key.point[k] }))];
@@ -86,12 +86,12 @@ function describe(key, from, stretch, data) {
   const { operations } = stretch;
   const first = key.first + from;
   const notes = [
-    operations.length < key.total && `Calls ${number(first + 1)} to ${number(first + operations.length)} of ${number(key.total)}.`,
-    key.event.length < key.total && `The report has ${number(key.event.length)} of them, and result.linearization(key) in Python has all.`,
-    key.is_cut && "The order explains only the first part of the history.",
-    operations.some(({ point, end }) => point !== null && end === null) && "A call without a response takes effect here.",
-    operations.some(({ point }) => point === null) && "A call without a tick has no effect in this order.",
-    operations.some(({ point, end }) => (point ?? -1) > (end ?? Infinity)) && "A tick lies behind its call by no more than the clocks may differ.",
+    operations.length < key.length && `Steps ${number(first + 1)} to ${number(first + operations.length)} of ${number(key.length)}.`,
+    operations.some(({ end }) => end === null) && "A call without a response takes effect here.",
+    operations.some(({ point, end }) => point > (end ?? Infinity)) && "A tick lies behind its call by no more than the clocks may differ.",
+    !key.is_cut && key.length < key.total && `Left out: ${plural(key.total - key.length, "call")} that failed or had no effect.`,
+    key.is_cut && `This order explains only the first part of ${number(key.total)} calls.`,
+    (key.is_cut || key.event.length < key.length) && "In Python, result.linearization(key) gives the whole order.",
     describeStarts(operations, data)];
   return [el("b", {}, `An order that explains ${shortened(key.object, 40)}`), el("span", {}, notes.filter(Boolean).join(" "))];
 }
