@@ -69,8 +69,9 @@ def list_from_the_top(places, names):
 
 def test_every_kind_of_picture_is_tested_here():
     kinds = {path.stem for path in Path(html.__file__).parent.glob("static/families/*.js")}
-    # No sample has these two, so test_ids.py and test_subjects.py check their first screens.
-    assert kinds - set(SAMPLE_OF) == {"stall", "beginning", "id", "values"}
+    # No sample has these, so test_ids.py and test_subjects.py check their first screens.
+    elsewhere = {"id", "values", "linearizations", "sessions"}
+    assert kinds - set(SAMPLE_OF) == {"stall", "beginning", *elsewhere}
 
 
 @pytest.mark.sweep(quick=2)
