@@ -81,7 +81,8 @@ def _find_anomaly(execution: Execution, checks: Sequence[CheckResult]) -> Violat
     """Returns the first violation of linearizability. ``--expect causal`` does not look for one."""
     is_judged = any(one.check == LINEARIZABLE for one in checks)
     if not is_judged and len(execution.trace) <= MAX_JUDGED:
-        options = replace(execution.options, budget_s=min(execution.options.budget_s, BUDGET_S))
+        budget_s = min(execution.options.budget_s, BUDGET_S)
+        options = replace(execution.options, budget_s=budget_s, listed=1)
         with without_digests():
             checks = analyze(execution.trace, check=LINEARIZABLE, options=options).checks
     anomalies = (one for each in checks if each.check == LINEARIZABLE for one in each.violations)

@@ -62,21 +62,20 @@ def with_program_order(subhistories: Subhistories) -> tuple[Subhistories, Bool]:
     A client with several calls open at once has no program order, so only the clock orders its
     operations.
     """
-    program = subhistories.history.execution.derive(_program_positions)[
-        subhistories.actions.operation
-    ]
+    columns = subhistories.history.execution.derive(_program_positions)
+    program = np.stack([column[subhistories.actions.operation] for column in columns], axis=1)
     return replace(subhistories, program=program), subhistories.having(program[:, 0] < 0)
 
 
-def _program_positions(execution: Execution) -> NDArray[np.int64]:
-    """Shape (operations, 2): each operation's client, or -1, and its position in program order."""
+def _program_positions(execution: Execution) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Returns each operation's client, or -1, and its position in program order."""
     trace = execution.trace
     operations = execution.operations
     seq = trace.seq[operations.row]
     turn = inverse_permutation(order_by(operations.process, seq))
     concurrent = unique(operations.process[overlapping(trace, operations)])
     client = np.where(isin(operations.process, concurrent), -1, operations.process).astype(np.int64)
-    return np.stack([client, turn], axis=1)
+    return client, turn
 
 
 def allow_for_skew(
