@@ -26,6 +26,13 @@ def analyze_rows(rows, columns=COLUMNS, **options):
     return tracekit.analyze(pd.DataFrame(rows, columns=columns), **options)
 
 
+def analyze_random_history(model, rng):
+    ops, family = many.drawn(model, rng)
+    trace = histories.trace_of(ops, clock="true_time_ns")
+    checks = ["consistency.linearizable"]
+    return ops, family, tracekit.analyze(trace, model=histories.empty(model), checks=checks)
+
+
 def is_explained(order, model, family):
     if family:
         return explains(order, kv=family.oracle.get("kv", False))
@@ -55,9 +62,7 @@ def test_the_oracle_accepts_every_linearization(model):
     rng = random.Random(model)
     passes = 0
     while passes < 8:
-        ops, family = many.drawn(model, rng)
-        trace = histories.trace_of(ops, clock="true_time_ns")
-        result = tracekit.analyze(trace, model=histories.empty(model), checks=["*.linearizable"])
+        ops, family, result = analyze_random_history(model, rng)
         if result.verdict == "violated":
             with pytest.raises(TracekitError, match=r"not linearizable|no linearization"):
                 result.linearization()
@@ -142,9 +147,7 @@ def test_a_history_that_is_cut_off_anywhere_still_has_its_order(model, monkeypat
     rng = random.Random(model)
     passes = 0
     while passes < 10:
-        ops, family = many.drawn(model, rng)
-        trace = histories.trace_of(ops, clock="true_time_ns")
-        result = tracekit.analyze(trace, model=histories.empty(model), checks=["*.linearizable"])
+        ops, family, result = analyze_random_history(model, rng)
         if not result:
             continue
         passes += 1

@@ -93,9 +93,9 @@ class Result(RunResult):
 
         It is computed now, and replayed through the model and against the calls' times. Each row is
         a call that takes effect, indexed by its first event. The columns are ``client``, ``f``,
-        ``argument``, ``result``, ``outcome``, ``start``, ``point``, ``end``, and the ``state`` after
-        the call. The times are those of the column ``attrs["clock"]``. A point is later than its end
-        only within the declared skew.
+        ``argument``, ``result``, ``outcome``, ``start``, ``point``, ``end``, and ``state``, a string
+        that describes the object after the call. The times are those of the column
+        ``attrs["clock"]``. A point is later than its end only within the clocks' skew.
 
         key: may be left out if there is only one.
 

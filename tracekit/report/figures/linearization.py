@@ -37,7 +37,7 @@ def linearization_frame(result: RunResult, name: int | str | None) -> pd.DataFra
         problem = f"{history.key_name(key)} is not linearizable as recorded"
     else:
         problem = f"no linearization of {history.key_name(key)} was found"
-    step = f'analyze(..., check="{LINEARIZABLE}") says whether it has one, and why'
+    step = f'analyze(..., checks=["{LINEARIZABLE}"]) says whether it has one, and why'
     if LINEARIZABLE in result and result[LINEARIZABLE].verdict == "holds":
         step = "a larger budget= may find one, unless no call on it got a response"
     raise TracekitError("TK320", problem, help=step)

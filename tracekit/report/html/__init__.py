@@ -14,7 +14,8 @@ diagram:
 - ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js``
   filters.
 - ``ids.py`` packs the lines of each order or job, which ``static/families/id.js`` draws.
-- ``values.py`` draws a key's value at each replica.
+- ``values.py`` draws a key's value at each replica. ``linearizations.py`` and ``sessions.py`` draw
+  why a run is linearizable or causally consistent.
 - ``servers.py`` draws the outages and the state of each server.
 - ``snapshots.py`` lists the snapshots with their ledgers.
 - ``stall.py`` says where progress stopped, and ``log_summary.py`` what the logs say.

@@ -554,8 +554,8 @@ class Report:
         held = [article.check.check for article in self.having(Verdict.HOLDS)]
         if (self.timeline or self.leaders) and LINEARIZABLE in held:
             # The servers take the first screen, so the order goes with its check.
-            picture = draw_pass(self.result.checks, self._checked, columns)
-            findings[f"{self.prefix}{LINEARIZABLE}"]["moment"] = picture
+            order = draw_pass(self.result.checks, self._checked, columns)
+            findings[f"{self.prefix}{LINEARIZABLE}"]["moment"] = order
         if stall := self.stall:
             findings[stall.id] = pack_story(
                 "unknown", stall.is_warning, stall.steps, self.timeline or stall.picture, columns

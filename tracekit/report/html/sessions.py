@@ -16,6 +16,7 @@ import numpy as np
 from tracekit.analysis.whole import analyze, without_digests
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.statements import Link, code_of
+from tracekit.base.words import shorten_within
 from tracekit.checks.consistency.history import BEFORE, BEFORE_REVERSED, READS_FROM, History
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
@@ -65,7 +66,10 @@ def draw_sessions(
             ties.append((witness[ends[0]], witness[ends[1]], BEFORE))
     return {
         "picture": "sessions",
-        "operations": [{"event": history.event(one), "text": history.does(one)} for one in shown],
+        "operations": [
+            {"event": history.event(one), "text": shorten_within(history.does(one), 30)}
+            for one in shown
+        ],
         "ties": [
             {"from": history.event(one), "to": history.event(other), "reason": reason}
             for one, other, reason in ties
