@@ -24,7 +24,7 @@ from tracekit.analysis.parts.rows import (
 )
 from tracekit.analysis.parts.shuffling import part_of
 from tracekit.analysis.parts.splitter import UNREAD, Partitioner, Splitter, Windower
-from tracekit.analysis.parts.splitters import splitters_of
+from tracekit.analysis.parts.splitters import splitters_of, suits
 from tracekit.analysis.parts.windows import Windows
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import size
@@ -167,7 +167,7 @@ def best_splitter(name: str, sample: Execution) -> Splitter:
         (splitter for splitter in splitters_of(name) if splitter.proves),
         key=lambda splitter: not isinstance(splitter, Windower),
     )
-    return next(splitter for splitter in splitters if splitter.fits(sample))
+    return next(splitter for splitter in splitters if suits(splitter, name, sample))
 
 
 def assign(

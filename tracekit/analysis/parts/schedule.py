@@ -28,7 +28,7 @@ from tracekit.analysis.parts.shuffling import (
     shuffle_source,
 )
 from tracekit.analysis.parts.splitter import LATER, Partitioner, Splitter, Windower
-from tracekit.analysis.parts.splitters import WHOLE, splitters_of
+from tracekit.analysis.parts.splitters import WHOLE, splitters_of, suits
 from tracekit.analysis.parts.traffic import BY_ID, Traffic, traffic_of
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.result import SplitSummary
@@ -185,7 +185,7 @@ class Schedule:
         return [
             splitter
             for splitter in splitters_of(name)
-            if type(splitter) is not Splitter and splitter.fits(sample)
+            if type(splitter) is not Splitter and suits(splitter, name, sample)
         ]
 
     def _whole(self, name: str, sample: Execution) -> Splitter:
@@ -193,7 +193,7 @@ class Schedule:
         return next(
             splitter
             for splitter in splitters_of(name)
-            if type(splitter) is Splitter and splitter.fits(sample)
+            if type(splitter) is Splitter and suits(splitter, name, sample)
         )
 
     def _undecided(self, untried: Mapping[str, list[Splitter]]) -> dict[str, list[Splitter]]:

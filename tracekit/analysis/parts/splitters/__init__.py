@@ -15,6 +15,8 @@ from fnmatch import fnmatchcase
 from functools import cache
 
 from tracekit.analysis.parts.splitter import Splitter, all_columns
+from tracekit.checks.consistency.convergence import eventual
+from tracekit.execution import Execution
 from tracekit.trace.run import NAMED_ONLY
 
 WHOLE = Splitter("in one part", ("*",), columns=all_columns)
@@ -45,3 +47,10 @@ def splitters_of(check: str) -> list[Splitter]:
         for splitter in all_splitters()
         if any(fnmatchcase(check, glob) for glob in splitter.checks)
     ]
+
+
+def suits(splitter: Splitter, check: str, sample: Execution) -> bool:
+    """Whether a check may use a splitter on a run. Those of clients leave out replicas' states."""
+    if check == eventual.NAME and eventual.has_states(sample):
+        return splitter is WHOLE
+    return splitter.fits(sample)
