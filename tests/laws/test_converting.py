@@ -67,6 +67,8 @@ def assert_nothing_is_gained(arguments, folder, capsys):
         new_code, converted = run([path, *checking], capsys)
         assert new_code in (code, UNKNOWN), suffix
         assert verdicts_of(converted) <= earned, suffix
+        if suffix == "csv" and codes != {new_code}:  # It alone has no end marker.
+            new_code, _ = run([path, *checking, "--complete"], capsys)
         codes.add(new_code)
     assert len(codes) == 1, "the three formats differ"
 

@@ -150,8 +150,13 @@ def test_partitions_are_not_filtered(tmp_path):
 def test_csv_names_what_it_lost(name, index, tmp_path):
     frame_of(name).to_csv(tmp_path / "run.csv", index=index)
     result = tracekit.analyze(tmp_path / "run.csv")
-    assert name not in CORRECT or result.exit_code != 1
-    for check in samples.result_of(name).required:
+    original = samples.result_of(name)
+    if name == "causal-kv-split":  # Without its claims, it is held to the default model.
+        assert {one.check for one in result.violations} == {"consistency.linearizable"}
+        assert original["consistency.linearizable"].verdict == "violated"
+    else:
+        assert name not in CORRECT or result.exit_code != 1
+    for check in original.required:
         if check.violations and result.exit_code == 0:
             is_named = check.check in " ".join(result.trace.accounts[-1].notes)
             assert is_named or result[check.check].required
