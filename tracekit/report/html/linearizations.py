@@ -51,7 +51,7 @@ VERB = re.compile(r"^(\S*(?: →)? ?)")
 
 
 def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
-    """Returns the picture, or None if no key has two calls. Use `execution.derive`."""
+    """Returns the picture, or None if there is nothing to put in order. Use `execution.derive`."""
     subhistories = execution.derive(timed_subhistories)
     if subhistories is None:
         return None
@@ -64,6 +64,8 @@ def draw_linearizations(execution: Execution) -> dict[str, Any] | None:
     until = _find_limit(busy)
     early = _cut_off(busy, until)
     keys = unique(early.key[early.actions.end != NEVER]).tolist()
+    if not keys:
+        return None
     budget = Budget(min(BUDGET_S, execution.options.budget_s))
     orders = linearize(early, dict.fromkeys(keys, until), budget)
 

@@ -17,7 +17,7 @@ import { describeStarts, drawHistory } from "./operations.js";
 const HELP = "Time runs to the right, not to scale. If each call takes effect at its tick, every response is right. Other orders may work too.";
 const PIXELS_PER_CALL = 80;
 const [MIN_CALLS, MAX_CALLS] = [5, 12];
-const CONTROLS_HEIGHT = 24;
+const CONTROLS_HEIGHT = 44; // with a second line of the caption
 
 /** @param {{keys: Key[], total: number}} moment @param {Data} data */
 export function draw({ keys, total }, data) {
@@ -74,7 +74,7 @@ function cutStretch(key, from, to) {
   const changes = calls.slice(from, to).filter((k) => key.state[k + 1] !== key.state[k]);
   const starts = [{ value: key.states[key.state[from]], from: -1 }, ...changes.map((k) => ({ value: key.states[key.state[k + 1]], from: key.point[k] }))];
   const states = starts.map((state, k) => ({ ...state, to: starts[k + 1]?.from ?? Infinity })).filter(({ value }) => value);
-  return { object: key.object, wanted: null, total: key.total, operations, states };
+  return { object: key.object, wanted: null, total: key.total, holds: true, operations, states };
 }
 
 /** Returns the caption. @param {Key} key @param {number} from @param {ReturnType<typeof cutStretch> | undefined} stretch @param {Data} data */

@@ -8,7 +8,7 @@ import { legend } from "../legend.js";
 
 /**
  * @typedef {{client: string, text: string, event: string, start: number | null, end: number | null, point: number | null, skipped: number, wrong: boolean}} Operation
- * @typedef {{object: string, wanted: string | null, total: number, operations: Operation[], states: {value: string, from: number, to: number}[]}} Moment
+ * @typedef {{object: string, wanted: string | null, total: number, holds?: boolean, operations: Operation[], states: {value: string, from: number, to: number}[]}} Moment
  */
 
 const [BAR, LINE, TOP, STEP] = [22, 15, 34, 16];
@@ -40,11 +40,10 @@ export function describeStarts(operations, { events }) {
   return isUnstarted && !events.part && "Only responses were recorded, so the start of each call is assumed.";
 }
 
-/** Returns the drawing and its legend. Without a wrong operation, a line leads through the points. @param {Moment} moment @param {Data} data */
+/** Returns the drawing and its legend. If the history holds, a line leads through the points. @param {Moment} moment @param {Data} data */
 export function drawHistory(moment, data) {
   const { theme, events, stepsAt } = data;
-  const { operations, states } = moment;
-  const holds = !operations.some(({ wrong }) => wrong);
+  const { operations, states, holds = false } = moment;
   const clients = [...new Set(operations.map((operation) => operation.client))].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const font = `12px ${theme.sans}`;
   const left = 20 + Math.min(150, Math.max(...["value", ...clients].map((name) => widthOf(shortened(name, 18), `600 12px ${theme.mono}`))));
