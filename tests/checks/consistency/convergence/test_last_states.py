@@ -151,12 +151,13 @@ def test_changes_of_other_keys_show_that_the_system_was_not_idle(judge):
         assert judge(log, KEYED, settle="5s").verdict is verdict
 
 
-def test_a_run_in_parts_says_that_its_states_were_not_compared(tmp_path):
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(("last", "verdict"), [(2, Verdict.VIOLATED), (1, Verdict.HOLDS)])
+def test_a_run_in_parts_has_its_states_compared(last, verdict, tmp_path):
     path = tmp_path / "gossip.log"
-    path.write_text("a puts x 1\na has x = 1\nb has x = 2\n" * 20)
+    path.write_text(f"a puts x 1\na has x = 1\nb has x = {last}\n" * 20)
     trace = tracekit.read_trace(path, lines=KEYED).declaring(False, 1)
-    result = in_parts(trace, rows=10, expect="eventual")
-    assert result[EVENTUAL].verdict is Verdict.UNKNOWN
+    assert in_parts(trace, rows=10, expect="eventual")[EVENTUAL].verdict is verdict
 
 
 def test_lists_are_sets_only_if_the_description_says_so(judge):
