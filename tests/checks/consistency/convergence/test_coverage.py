@@ -178,6 +178,16 @@ def test_a_guessed_table_is_accused_only_if_its_replicas_differ(tmp_path, second
     assert tracekit.analyze(path, expect="eventual", settle="2s").exit_code == code
 
 
+@pytest.mark.parametrize(("prefix", "code"), [("r", 1), ("c", 3), ("u", 3)])
+def test_beside_a_logical_clock_only_a_replicas_reads_count_as_instants(tmp_path, prefix, code):
+    """A client's last read may have begun long before it was logged."""
+    rows = ["0,1,write,x,1,1", "20,2,write,x,7,1", "9000,1,read,x,1,2", "9001,2,read,x,7,2"]
+    named = [row.replace(",", f",{prefix}", 1) for row in rows]
+    path = tmp_path / "run.csv"
+    path.write_text("\n".join(["time_ms,node,op,key,value,lamport", *named, ""]))
+    assert tracekit.analyze(path, expect="eventual", settle="2s").exit_code == code
+
+
 def test_a_silent_server_is_still_named_once_the_metadata_is_gone(write, tmp_path):
     log = f"{STALE} | 9.2 other asks a for x: 2"
     frame = tracekit.read_trace(write(log), lines=LINES).to_pandas()
