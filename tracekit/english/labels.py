@@ -12,8 +12,6 @@ BEFORE_OWN_NUMBER = "node|serve|server|peer|replica|raft|process|id|me"
 """Matches the word before the number with which a process signs a line."""
 CLIENT = re.compile(r"(?i)client|thread|worker|session|user|conn|proc|\b[cptw]\d")
 """Matches the names of processes, and of their columns, that make one call at a time."""
-REPLICA = re.compile(r"(?i)[nrs]-?\d+|(?:node|server|replica|peer)[-_ ]?(?:\d+|[a-z])")
-"""Matches the name of a process that is plainly no client."""
 RUN_NAME = re.compile(r"(?i)run|test|seed|trial")
 SERVER_NAME = re.compile(
     r"(?i)[a-z]|(?:[a-z]|node|server|replica|peer|host|proc|process)[-_]?(?:\d+|(?<=..)[a-z])"

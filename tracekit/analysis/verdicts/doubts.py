@@ -180,6 +180,7 @@ def concerns(check: str, subjects: Collection[str], trace: Trace) -> bool:
         return True
     if IN_TURN in subjects and check in CONVERGENCE:
         return False
+    subjects = [name for name in subjects if name != IN_TURN]  # It names no field.
     if trace.run.is_described:  # A draft's doubt may also mean that such events are missing.
         subjects = [name for name in subjects if check not in IGNORING_VALUES.get(name, ())]
     return reads(check, subjects)

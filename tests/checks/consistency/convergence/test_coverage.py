@@ -4,9 +4,11 @@ import json
 import random
 
 import pytest
+from click.testing import CliRunner
 
 import tracekit
 from tests.analysis.parts.compare import in_parts
+from tracekit.cli.main import tracekit_command
 from tracekit.results import Verdict
 
 pytestmark = pytest.mark.slow
@@ -178,14 +180,22 @@ def test_a_guessed_table_is_accused_only_if_its_replicas_differ(tmp_path, second
     assert tracekit.analyze(path, expect="eventual", settle="2s").exit_code == code
 
 
-@pytest.mark.parametrize(("prefix", "code"), [("r", 1), ("c", 3), ("u", 3)])
-def test_beside_a_logical_clock_only_a_replicas_reads_count_as_instants(tmp_path, prefix, code):
+@pytest.mark.parametrize(
+    ("column", "prefix", "code"), [("node", "r", 1), ("node", "c", 3), ("session", "s", 3)]
+)
+def test_beside_a_logical_clock_only_a_replicas_reads_count_as_instants(
+    tmp_path, column, prefix, code
+):
     """A client's last read may have begun long before it was logged."""
     rows = ["0,1,write,x,1,1", "20,2,write,x,7,1", "9000,1,read,x,1,2", "9001,2,read,x,7,2"]
     named = [row.replace(",", f",{prefix}", 1) for row in rows]
-    path = tmp_path / "run.csv"
-    path.write_text("\n".join(["time_ms,node,op,key,value,lamport", *named, ""]))
-    assert tracekit.analyze(path, expect="eventual", settle="2s").exit_code == code
+    table = tmp_path / "run.csv"
+    table.write_text("\n".join([f"time_ms,{column},op,key,value,lamport", *named, ""]))
+    converted = tmp_path / "run.parquet"
+    arguments = ["convert", str(table), "-o", str(converted)]
+    assert CliRunner().invoke(tracekit_command, arguments).exit_code == 0
+    for path in (table, converted):
+        assert tracekit.analyze(path, expect="eventual", settle="2s").exit_code == code
 
 
 def test_a_silent_server_is_still_named_once_the_metadata_is_gone(write, tmp_path):

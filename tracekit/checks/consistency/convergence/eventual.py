@@ -35,7 +35,6 @@ from tracekit.checks.consistency.session_history import (
 )
 from tracekit.checks.consistency.staleness.measure import staleness_of
 from tracekit.checks.rules.check import CheckFunction, check
-from tracekit.english.labels import REPLICA
 from tracekit.execution import Execution, Options
 from tracekit.history.models.objects import COUNTING
 from tracekit.history.operations import NEVER
@@ -167,17 +166,8 @@ def _judge_clients(execution: Execution, options: Options) -> CheckResult:
 
 def _are_logged_by_replicas(execution: Execution) -> bool:
     """Whether the calls have no starts, and a draft found that no client has logged them."""
-    trace = execution.trace
-    if "replica.server" in trace:
-        return False
-    if any(IN_TURN in facts_of(question).get(SUBJECTS, ()) for question in trace.run.unsure):
-        return True
-
-    # A draft does not ask that question if logical clocks put each process's calls in turn.
-    drafted = {facts_of(guess).get("drafted") for guess in trace.inferred}
-    if drafted.isdisjoint(("lamport", "vclock")) or (execution.operations.invoke >= 0).any():
-        return False
-    return all(map(REPLICA.fullmatch, trace.processes))
+    subjects = (facts_of(question).get(SUBJECTS, ()) for question in execution.trace.run.unsure)
+    return "replica.server" not in execution.trace and any(IN_TURN in own for own in subjects)
 
 
 def _judge_as_instants(execution: Execution, options: Options) -> CheckResult:

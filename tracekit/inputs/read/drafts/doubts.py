@@ -265,19 +265,21 @@ class _Trial:
                     "or the operation (`op`)?",
                 )
             return
-        if any(self.always_rises(target) for target in ("lamport", "vclock")):
-            return  # A process's clock puts its calls in one order.
 
         named = any(is_named(path, "client") for path in self.sources("process"))
         named |= any(
             re.search(r"(?i)client \{subject", template.text) for template in self.log.templates
         )
-        if self.is_anonymous or not (named or all(CLIENT.search(name) for name in {*who} if name)):
-            yield OpenQuestion(
-                "unsure",
-                "process",
-                "Does each process make one call at a time? If not, give a `duration`.",
-            )
+        named |= all(CLIENT.search(name) for name in {*who} if name)
+        if named and not self.is_anonymous:
+            return
+        if not any(self.always_rises(target) for target in ("lamport", "vclock")):
+            question = "Does each process make one call at a time? If not, give a `duration`."
+            yield OpenQuestion("unsure", "process", question)
+        elif "end" in self.targets:
+            # A process's clock puts its calls in one order, but does not say how long they took.
+            question = "Does each process log a call as it serves it? If not, give a `duration`."
+            yield OpenQuestion("unsure", "duration", question)
 
     def repeated(self, target: str, rows: Sequence[int], word: str) -> list[int]:
         """Returns the rows in which a process logs a word twice in succession."""

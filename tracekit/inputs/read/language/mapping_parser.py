@@ -438,6 +438,8 @@ def _pop_questions(
                 question = f"{title_of(file.path)} ({sort}.{target}): {entry}"
                 if (sort, target) == ("unsure", "process") and _has_only_responses(table):
                     question = about_subjects(question, (CALLS, IN_TURN))
+                elif (sort, target) == ("unsure", "duration") and _has_only_responses(table):
+                    question = about_subjects(question, (IN_TURN,))
                 elif sort == "unsure":
                     question = _about_table(question, table)
                 elif target in NEEDLESS_FOR:  # It blocks every pass, unless a check is named.
