@@ -136,7 +136,7 @@ def find_protocol(name: str) -> Protocol:
             f"unknown protocol {name}",
             want=", ".join(known),
             near=nearest(name, known),
-            help="tracekit list protocols lists all protocols",
+            help="tracekit list protocols lists all protocols; for your own, name its .py file",
         )
     return known[name]
 

@@ -14,10 +14,13 @@ class Stable:
     """The state that survives a crash.
 
     Only `Persist` writes it, and the next incarnation is given it.
+
+    started_ns: the process's clock when that incarnation starts. Only the simulator sets it.
     """
 
     cells: dict[str, Any] = field(default_factory=dict)
     log: list[Any] = field(default_factory=list)
+    started_ns: int = field(default=0, compare=False)
 
     def write(self, cells: Any, log_from: int, entries: Sequence[Any]) -> None:
         """Applies a `Persist`."""

@@ -55,7 +55,12 @@ def simulate(design: Design, simulation: Simulation, progress: Progress | None =
 
 def run_simulated(plan: Plan) -> Trace:
     """Runs a plan in the simulator."""
-    cluster = Cluster(plan)
+    return run_cluster(Cluster(plan))
+
+
+def run_cluster(cluster: Cluster) -> Trace:
+    """Runs a simulated cluster to its end."""
+    plan = cluster.plan
     recording = cluster.run()
     return recording.trace(
         replace(

@@ -29,8 +29,8 @@ def validate(design: Design, simulation: Simulation) -> None:
             want=f"{design.minimum_nodes} or more",
         )
 
-    _require_known("TK402", "network", simulation.network, NETWORKS, "--network")
-    _require_known(
+    require_known("TK402", "network", simulation.network, NETWORKS, "--network")
+    require_known(
         "TK402",
         f"transport of {design.name}",
         simulation.transport,
@@ -38,7 +38,7 @@ def validate(design: Design, simulation: Simulation) -> None:
         "--transport",
     )
     if simulation.mutant is not None:
-        _require_known(
+        require_known(
             "TK404", f"mutant of {design.name}", simulation.mutant, design.bugs, "--mutant"
         )
     if simulation.clients < 1 or simulation.operations < 0:
@@ -51,13 +51,12 @@ def validate(design: Design, simulation: Simulation) -> None:
         )
 
     for name, value in simulation.settings.items():
-        _require_known("TK407", f"setting of {design.name}", name, design.settings, "settings")
-        _require_known(
-            "TK407", f"value of {name}", value, design.settings[name].values, f"--{name}"
-        )
+        require_known("TK407", f"setting of {design.name}", name, design.settings, "settings")
+        require_known("TK407", f"value of {name}", value, design.settings[name].values, f"--{name}")
 
 
-def _require_known(code: str, what: str, name: str, known: Collection[str], at: str) -> None:
+def require_known(code: str, what: str, name: str, known: Collection[str], at: str) -> None:
+    """Raises TracekitError with this code and the nearest names, unless the name is known."""
     if name in known:
         return
     near = nearest(name, known)

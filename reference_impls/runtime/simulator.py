@@ -129,6 +129,11 @@ class Simulator:
             default=self.now,
         )
 
+    def is_idle(self) -> bool:
+        """Whether no message is in flight and no timer is running."""
+        has_timers = any(host.deadlines for host in self.hosts.values())
+        return not has_timers and self.last_arrival() == self.now
+
     def run(self) -> None:
         """Runs to the end.
 
@@ -156,6 +161,7 @@ class Simulator:
             host.process = host.make()
         host.up = host.started = True
         host.busy_until = self.now
+        host.stable.started_ns = host.clock(self.now)
         self._step(
             host, "restart" if is_restart else "internal", host.process.on_start(host.stable), None
         )

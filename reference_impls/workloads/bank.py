@@ -15,12 +15,13 @@ from typing import Any, NamedTuple
 
 from reference_impls.runtime.effects import Effect, Note, Send, SetTimer
 from reference_impls.runtime.process import Stable
-from reference_impls.runtime.world import Stage
+from reference_impls.workloads.counted import CountedWorkload
 from tracekit.protocols import Simulation
 
 MILLISECOND = 1_000_000
 THINK = (100_000, 2 * MILLISECOND)
 """The range of the pause between two transfers."""
+TRANSFER_TIMER = "bank.transfer"
 OPENING = 100
 """The initial balance of every process."""
 MAX_TRANSFER = 20
@@ -133,38 +134,25 @@ class BankNode(ABC):
         )
 
     def _pause(self) -> list[Effect]:
-        return [SetTimer("transfer", self.random.randint(*THINK))] if self.made < self.quota else []
+        return (
+            [SetTimer(TRANSFER_TIMER, self.random.randint(*THINK))]
+            if self.made < self.quota
+            else []
+        )
 
 
-class BankWorkload:
-    """Waits until every transfer has arrived.
-
-    The nodes are their own clients, so the client count is ignored.
-    """
+class BankWorkload(CountedWorkload):
+    """Waits until every transfer has arrived, or a fault has lost the rest."""
 
     def __init__(self, simulation: Simulation) -> None:
-        self.total = simulation.operations
-        self.arrived = 0
+        super().__init__(simulation, "bank.transfer")
 
-    def begin(self, stage: Stage) -> None:
-        """No message is lost here, so the run becomes idle by itself after the last transfer."""
-        self.stage = stage
-        stage.on_event("bank.transfer", self._arrived)
-        if not self.total:
-            stage.rest()
-
-    def completed(self, operations: int) -> None:
-        """The bank has no clients."""
-
-    def ended(self, name: str) -> None:
-        """The bank's processes never finish by themselves."""
-
-    def _arrived(self, name: str) -> None:
-        self.arrived += 1
-        self.stage.progress(self.arrived, self.total)
-        if self.arrived == self.total:
-            self.stage.heal()
-            self.stage.rest()
+    def _give_up(self) -> None:
+        """A transfer may only be late, so this first waits for those in flight."""
+        before = self.finished
+        self.stage.settle(
+            0, lambda: self._wind_down() if self.finished == before else self._watch(before)
+        )
 
 
 def quota(simulation: Simulation, index: int) -> Mapping[str, int]:

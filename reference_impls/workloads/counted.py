@@ -54,7 +54,10 @@ class CountedWorkload:
         if self.finished == self.total:
             return
         if self.finished == before:
-            self._wind_down()
+            self._give_up()
             return
         finished = self.finished
         self.stage.later(DEADLOCK_TIMEOUT, lambda: self._watch(finished))
+
+    def _give_up(self) -> None:
+        self._wind_down()

@@ -37,7 +37,15 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.parquet import UNDECLARED
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import Guess
-from tracekit.trace.run import DEFAULTS, LEADERS_SERVE, NAMED_ONLY, PROGRESS, Run, names_check
+from tracekit.trace.run import (
+    DEFAULTS,
+    LEADERS_SERVE,
+    NAMED_ONLY,
+    OWN_PROTOCOL,
+    PROGRESS,
+    Run,
+    names_check,
+)
 from tracekit.trace.trace import Trace
 
 STRICT = ("partition.contiguous", "partition.producer")
@@ -421,7 +429,8 @@ def _unmet_claims(
 ) -> Iterator[CheckResult]:
     """The claims that name no check, and those whose family has no events.
 
-    A short run need not test every rule.
+    A short run need not test every rule. But a user's own protocol may record the wrong events, so
+    each of its claims must examine something.
     """
     run = execution.trace.run
     if not run.claims:
@@ -441,8 +450,18 @@ def _unmet_claims(
                 "the file lists this check as required, but this version of tracekit has no such check",
             )
             yield CheckResult(check=claim, required=True, reasons=(why,))
+        elif OWN_PROTOCOL in run.other:
+            if all(ran[name].verdict is Verdict.NOT_APPLICABLE for name in checks & ran.keys()):
+                yield _ask_for_events(_nothing_examined(claim, checks, ran, execution), min(checks))
         elif families.isdisjoint(map(_family, checks)) and not all(map(run.may_not_decide, checks)):
             yield _nothing_examined(claim, checks, ran, execution)
+
+
+def _ask_for_events(result: CheckResult, check: str) -> CheckResult:
+    """Says which events the check reads, in the first sentence of its page's Needs."""
+    needs = " ".join(checks()[check].page.get("Needs", "").split()).partition(". ")[0]
+    step = f"record what {check} reads: {needs[:1].lower()}{needs[1:].removesuffix('.')}"
+    return replace(result, tried=(step, shell.command("explain", check))) if needs else result
 
 
 def _nothing_examined(

@@ -12,8 +12,9 @@ import numpy as np
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import analyze
 from tracekit.api import names
+from tracekit.api.own_protocols import choose_protocol
 from tracekit.errors import TracekitError, nearest
-from tracekit.protocols import MAX_NODES, Protocol, Simulation, find_protocol, parse_faults
+from tracekit.protocols import MAX_NODES, Protocol, Simulation, parse_faults
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import require_replaceable
 from tracekit.trace.parquet import write_parquet
@@ -21,7 +22,7 @@ from tracekit.trace.trace import Trace
 
 
 def simulate(
-    protocol: str,
+    protocol: str | os.PathLike[str] | type,
     *,
     nodes: int | None = None,
     seed: int = 0,
@@ -36,12 +37,13 @@ def simulate(
     progress: Callable[[int, int], None] | None = None,
     **settings: str | int,
 ) -> Trace:
-    """Runs a reference protocol, and returns the trace that ``tracekit simulate`` would write.
+    """Runs a protocol, and returns the trace that ``tracekit simulate`` would write.
 
     The keywords are the options that ``tracekit simulate PROTOCOL --help`` lists.
 
     Parameters
     ----------
+    protocol: a reference protocol's name, or your own protocol as a class or ``FILE.py[:CLASS]``.
     nodes, network: by default, the protocol's usual ones.
     faults: their names, ``"none"``, or the path of a schedule. By default, the seed picks some of
         those that the protocol tolerates.
@@ -56,7 +58,7 @@ def simulate(
     ------
     TracekitError: TK320 for an unknown keyword or a wrong number; TK4xx as for the command.
     """
-    chosen = find_protocol(str(protocol))
+    chosen = choose_protocol(protocol if isinstance(protocol, type) else str(protocol))
     known = [*(simulate.__kwdefaults__ or ()), *chosen.settings]
     for name in sorted(settings.keys() - known):
         raise TracekitError(

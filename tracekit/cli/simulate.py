@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from tracekit.base import shell
+from tracekit.base.usercode import names_file
 from tracekit.base.words import listed
 from tracekit.cli.completion import offer
 from tracekit.cli.output import emit
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Protocols(click.Group):
-    """Every installed protocol is a command."""
+    """Every installed protocol is a command, and so is a user's file."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         from tracekit.protocols import protocols
@@ -30,6 +31,10 @@ class Protocols(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         from tracekit.protocols import protocols
 
+        if names_file(cmd_name) and not ctx.resilient_parsing:  # Completion must not run the file.
+            from tracekit.api.own_protocols import choose_protocol
+
+            return _command(choose_protocol(cmd_name))
         chosen = protocols().get(cmd_name)
         return None if chosen is None else _command(chosen)
 
@@ -38,25 +43,29 @@ class Protocols(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         from tracekit.protocols import find_protocol
 
-        if not args[0].startswith("-"):
+        if not args[0].startswith("-") and not names_file(args[0]):
             find_protocol(args[0])  # Its error suggests similar names.
         return super().resolve_command(ctx, args)
 
 
 @click.group(
     cls=Protocols,
-    subcommand_metavar="PROTOCOL [OPTIONS]",
-    short_help="Run a reference protocol and record its trace.",
+    subcommand_metavar="PROTOCOL|FILE.py [OPTIONS]",
+    short_help="Run a reference protocol or your own, and record its trace.",
     epilog="""\b
 Examples:
   tracekit simulate raft --nodes 5 --seed 7 -o run.parquet
   tracekit simulate raft --faults none --operations 100 -o calm.parquet
   tracekit simulate raft --mutant commit-older-term --runs 50 -o figure8.parquet
+  tracekit simulate ring.py --nodes 5 --runs 200 -o bug.parquet
 
 Run `tracekit simulate PROTOCOL --help` for a protocol's options, faults and mutants.""",
 )
 def command() -> None:
-    """Run a reference protocol, in a simulator or as real processes, and record its trace."""
+    """Run a reference protocol, in a simulator or as real processes, and record its trace.
+
+    FILE.py or FILE.py:CLASS runs the code of your own protocol; see `tracekit explain own-protocol`.
+    """
 
 
 def _command(protocol: Protocol) -> click.Command:
@@ -143,6 +152,8 @@ def _command(protocol: Protocol) -> click.Command:
         )
         choice = click.Choice(protocol.transports)
         options.insert(3, click.Option(["--transport"], type=choice, default="sim", help=help_text))
+    elif names_file(protocol.name):  # The protocol then says why it cannot run elsewhere.
+        options.append(click.Option(["--transport"], default="sim", hidden=True))
     for name, setting in protocol.settings.items():
         flag = click.Option(
             [f"--{name}", f"setting_{name}"],
@@ -199,7 +210,9 @@ def _page(protocol: Protocol) -> str:
 
     blocks.append("\b\nChecks that the protocol must pass:\n  " + "\n  ".join(protocol.claims))
     example = shell.command("simulate", protocol.name, "--seed", 7, "-o", "run.parquet")
-    blocks.append(f"\b\nExample:\n  {example}\n\nReference: {protocol.reference}")
+    blocks.append(f"\b\nExample:\n  {example}")
+    if protocol.reference:
+        blocks.append(f"Reference: {protocol.reference}")
     return "\n\n".join(blocks)
 
 

@@ -32,6 +32,9 @@ run."""
 DESCRIBED = "tracekit.described"
 """A key of `Run.other`. It marks a run of which only the lines that the user has described were
 read."""
+OWN_PROTOCOL = "tracekit.own_protocol"
+"""A key of `Run.other`. It marks a simulated run of a user's protocol, in which every claim must
+find something to examine."""
 PRINTED = "printed"
 """A key of `Run.other`. If it is true, the events are what a program chose to print, as those of a
 described run are."""

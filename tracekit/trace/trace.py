@@ -34,7 +34,15 @@ from tracekit.trace.provenance.guesses import (
     in_every_reading,
 )
 from tracekit.trace.provenance.skip_codes import count_by_code, skip_code
-from tracekit.trace.run import DECLARED, EXCERPT, ONE_OF_SEVERAL, UNORDERED, Run, about_subjects
+from tracekit.trace.run import (
+    DECLARED,
+    EXCERPT,
+    ONE_OF_SEVERAL,
+    OWN_PROTOCOL,
+    UNORDERED,
+    Run,
+    about_subjects,
+)
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 if TYPE_CHECKING:
@@ -748,7 +756,12 @@ def has_several_logs(trace: Trace) -> bool:
 
 
 def without_record_keys(trace: Trace) -> Trace:
-    """Drops the columns that only monitors read. Nobody chose them, and they may hold secrets."""
+    """Drops the columns that only monitors read. Nobody chose them, and they may hold secrets.
+
+    In a user's own protocol, they are the fields of its messages, and stay.
+    """
+    if OWN_PROTOCOL in trace.run.other:
+        return trace
     kept = {name: one for name, one in trace.columns.items() if not name.startswith(RECORD_KEY)}
     return trace if len(kept) == len(trace.columns) else replace(trace, columns=kept)
 

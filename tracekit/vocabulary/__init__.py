@@ -12,6 +12,7 @@ from functools import cache
 from typing import Any
 
 from tracekit.trace.schema import FIELD, Field
+from tracekit.trace.trace import RECORD_KEY
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.history import describe_step
 
@@ -132,6 +133,13 @@ def _exchange(fields: Mapping[str, Any], kind: str) -> str:
     verb, way = ("sends", "to") if kind == "send" else ("receives", "from")
     name, peer, message = (fields.get(field) for field in ("name", "peer", "message"))
     number = "" if message is None else f"message {message}"
+    contents = [
+        f"{field.removeprefix(RECORD_KEY)}={value}"
+        for field, value in fields.items()
+        if field.startswith(RECORD_KEY) and value is not None
+    ]
+    if name and contents:
+        name = f"{name}({', '.join(contents)})"
     text = f"{verb} {name or number or 'a message'}" + ("" if peer is None else f" {way} {peer}")
     return f"{text}, {number}" if name and number else text
 

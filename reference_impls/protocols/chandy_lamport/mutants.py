@@ -35,7 +35,7 @@ class MarkerAfterMessage(ChandyLamportNode):
 class LostChannelState(ChandyLamportNode):
     """Records every channel as empty."""
 
-    def _state(self, arrived: list[Transfer]) -> list[Transfer]:
+    def in_flight(self, arrived: list[Transfer]) -> list[Transfer]:
         return []
 
 

@@ -47,7 +47,7 @@ class ChandyLamportNode(BankNode):
         if self._first(snapshot):
             effects += self._record(snapshot)
         arrived = self.channels[snapshot].pop(sender, [])
-        return [*effects, self.channel_state(snapshot, sender, self._state(arrived))]
+        return [*effects, self.channel_state(snapshot, sender, self.in_flight(arrived))]
 
     def take_transfer(self, sender: str, transfer: Transfer) -> list[Effect]:
         """Handles a transfer.
@@ -69,7 +69,13 @@ class ChandyLamportNode(BankNode):
         return [self.recorded(snapshot), *self._markers(snapshot)]
 
     def _markers(self, snapshot: int) -> list[Effect]:
-        return [Send(other, Marker(snapshot)) for other in self.others]
+        receivers = filter(self.sends_marker_to, self.others)
+        return [Send(other, Marker(snapshot)) for other in receivers]
 
-    def _state(self, arrived: list[Transfer]) -> list[Transfer]:
+    def sends_marker_to(self, other: str) -> bool:
+        """A process that records its state sends a marker along every outgoing channel."""
+        return True
+
+    def in_flight(self, arrived: list[Transfer]) -> list[Transfer]:
+        """A channel's state is all that arrived between the recording and the channel's marker."""
         return arrived

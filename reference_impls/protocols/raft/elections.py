@@ -115,7 +115,9 @@ class Elections(Server):
         No state changes.
         """
         granted = (
-            message.term > self.term and self._up_to_date(message) and not self._disregards(message)
+            message.term > self.term
+            and self.is_up_to_date(message)
+            and not self._disregards(message)
         )
         self._record()
         self._send(sender, PreVoteResponse(message.term if granted else self.term, granted))
@@ -132,7 +134,7 @@ class Elections(Server):
         Step 1 is to refuse an old term. Step 2 is to vote once per term, for an up-to-date log.
         """
         granted = (
-            message.term == self.term and self._may_vote_for(sender) and self._up_to_date(message)
+            message.term == self.term and self.may_vote_for(sender) and self.is_up_to_date(message)
         )
         if granted:
             self.vote = sender
@@ -140,11 +142,11 @@ class Elections(Server):
         self._record()
         self._send(sender, RequestVoteResponse(self.term, granted))
 
-    def _may_vote_for(self, candidate: str) -> bool:
+    def may_vote_for(self, candidate: str) -> bool:
         """Each server votes for at most one candidate in a term, first come, first served (5.2)."""
         return self.vote in ("", candidate)
 
-    def _up_to_date(self, message: RequestVote | PreVote) -> bool:
+    def is_up_to_date(self, message: RequestVote | PreVote) -> bool:
         """Whether the candidate's log is at least as up to date (5.4.1).
 
         Logs are compared by the last entry's term, and then by length.

@@ -23,35 +23,35 @@ from tracekit.protocols import Mutant
 class CommitOlderTerm(RaftNode):
     """Commits whatever a majority stores, even an entry of an older term."""
 
-    def _may_commit(self, index: int) -> bool:
+    def may_commit(self, index: int) -> bool:
         return True
 
 
 class VoteTwice(RaftNode):
     """Votes for every candidate, even if it has already voted in this term."""
 
-    def _may_vote_for(self, candidate: str) -> bool:
+    def may_vote_for(self, candidate: str) -> bool:
         return True
 
 
 class ForgetVote(RaftNode):
     """Persists its term, but not its vote."""
 
-    def _stable_cells(self) -> dict[str, Any]:
+    def persistent_state(self) -> dict[str, Any]:
         return {"term": self.term}
 
 
 class VoteWithoutLogCheck(RaftNode):
     """Votes without comparing logs."""
 
-    def _up_to_date(self, message: RequestVote | PreVote) -> bool:
+    def is_up_to_date(self, message: RequestVote | PreVote) -> bool:
         return True
 
 
 class CommitWithoutQuorum(RaftNode):
     """Commits what half of the servers store, which is one replica too few."""
 
-    def _replicas_needed(self, servers: int) -> int:
+    def replicas_needed(self, servers: int) -> int:
         return max(1, servers // 2)
 
 
@@ -117,7 +117,7 @@ class CountLearners(RaftNode):
     def _deciding_groups(self) -> Sequence[Sequence[str]]:
         return [(*group, *self.configuration.learners) for group in self.configuration.groups]
 
-    def _replicas_needed(self, servers: int) -> int:
+    def replicas_needed(self, servers: int) -> int:
         return (servers - len(self.configuration.learners)) // 2 + 1
 
 

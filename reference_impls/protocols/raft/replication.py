@@ -182,7 +182,7 @@ class Replication(Server):
         majorities of both configurations (6). The leader's own log counts if it is a voter.
         """
         index = min(self._stored_by_majority(group) for group in self._deciding_groups())
-        if index > self.commit and self._may_commit(index):
+        if index > self.commit and self.may_commit(index):
             self.commit = index
             self._record("raft.commit")
             self._apply()
@@ -195,13 +195,13 @@ class Replication(Server):
     def _stored_by_majority(self, group: Sequence[str]) -> int:
         """The highest index up to which a majority of a group has stored the log."""
         copies = sorted([self.match.get(server, 0) for server in group], reverse=True)
-        return copies[self._replicas_needed(len(group)) - 1]
+        return copies[self.replicas_needed(len(group)) - 1]
 
-    def _replicas_needed(self, servers: int) -> int:
+    def replicas_needed(self, servers: int) -> int:
         """An entry is committed once it is stored on a majority of the servers (5.3)."""
         return servers // 2 + 1
 
-    def _may_commit(self, index: int) -> bool:
+    def may_commit(self, index: int) -> bool:
         """Only entries of the leader's own term are committed by counting replicas.
 
         See 5.4.2 and Figure 8.

@@ -229,7 +229,7 @@ class Server(ABC):
         if state != self._recorded:
             self._recorded = state
             fields["raft.role"], fields["raft.term"], fields["raft.vote"] = state
-            cells = self._stable_cells()
+            cells = self.persistent_state()
         if self.commit != self._recorded_commit:
             self._recorded_commit = fields["raft.commit"] = self.commit
         if self.configuration is not self._recorded_configuration:
@@ -248,7 +248,7 @@ class Server(ABC):
         learns = self.role == FOLLOWER and self.name in self.configuration.learners
         return LEARNER if learns and self.name not in self.configuration.electors else self.role
 
-    def _stable_cells(self) -> dict[str, Any]:
+    def persistent_state(self) -> dict[str, Any]:
         """Figure 2: currentTerm and votedFor are on stable storage before any response."""
         return {"term": self.term, "vote": self.vote}
 

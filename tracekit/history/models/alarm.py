@@ -23,17 +23,21 @@ class OutOfTime(BaseException):
 
 
 @contextmanager
-def time_limit(seconds: float) -> Iterator[None]:
+def time_limit(seconds: float, *, of_processor: bool = False) -> Iterator[None]:
     """Raises `OutOfTime` inside the body if it does not finish in time, even from an infinite loop.
 
     This needs a signal, so it does nothing outside the main thread or on a system without signals.
     An outer timer is charged for the time spent. If that uses it up, it rings right afterward.
+
+    of_processor: count only the time in which the program computes.
     """
     is_main_thread = threading.current_thread() is threading.main_thread()
     if not is_main_thread or not hasattr(signal, "setitimer"):
         yield
         return
 
+    timer = signal.ITIMER_VIRTUAL if of_processor else signal.ITIMER_REAL
+    alarm = signal.SIGVTALRM if of_processor else signal.SIGALRM
     inside = True
 
     def ring(number: int, frame: Any) -> None:
@@ -41,16 +45,16 @@ def time_limit(seconds: float) -> Iterator[None]:
         if inside and frame.f_globals.get("__name__") != "contextlib":
             raise OutOfTime
 
-    outer_s, outer_repeat_s = signal.setitimer(signal.ITIMER_REAL, 0)
+    outer_s, outer_repeat_s = signal.setitimer(timer, 0)
     started = time.monotonic()
-    outer_handler = signal.signal(signal.SIGALRM, ring)
+    outer_handler = signal.signal(alarm, ring)
     try:
-        signal.setitimer(signal.ITIMER_REAL, max(seconds, SOONEST_S), REPEAT_S)
+        signal.setitimer(timer, max(seconds, SOONEST_S), REPEAT_S)
         yield
     finally:
         inside = False
-        signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, outer_handler)
+        signal.setitimer(timer, 0)
+        signal.signal(alarm, outer_handler)
         if outer_s:
             left_s = outer_s - (time.monotonic() - started)
-            signal.setitimer(signal.ITIMER_REAL, max(left_s, SOONEST_S), outer_repeat_s)
+            signal.setitimer(timer, max(left_s, SOONEST_S), outer_repeat_s)

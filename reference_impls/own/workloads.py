@@ -1,0 +1,47 @@
+"""What drives a user's nodes: the clients of a store, or nothing but time."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from reference_impls.runtime.effects import Effect, Send
+from reference_impls.runtime.network import MILLISECOND
+from reference_impls.runtime.world import Stage
+from reference_impls.workloads.kv import REGISTERS, KvClient
+from reference_impls.workloads.kv_store import Command
+from reference_impls.workloads.kv_workload import SETTLE, KvClients
+from reference_impls.workloads.store_messages import Request
+from tracekit.protocols import Simulation
+
+TIME_PER_OPERATION = 3 * MILLISECOND
+
+
+class PatientClient(KvClient):
+    """Sends each request once, to its own server, so that a store need not recognize retries."""
+
+    def _ask(self, command: Command) -> Sequence[Effect]:
+        home = self.servers[self.quota.index % len(self.servers)]
+        return [Send(home, self.request(command))]
+
+
+STORE_CLIENTS = KvClients(Request, REGISTERS, "home", final_reads=True, client=PatientClient)
+
+
+@dataclass
+class Timed:
+    """Lets nodes without clients run under faults for a fixed time, and then without faults."""
+
+    simulation: Simulation
+
+    def begin(self, stage: Stage) -> None:
+        """Plans the end of the faults and of the run."""
+        duration = TIME_PER_OPERATION * self.simulation.operations
+        stage.later(duration, stage.heal)
+        stage.end(duration + SETTLE)
+
+    def completed(self, operations: int) -> None:
+        """There are no clients."""
+
+    def ended(self, name: str) -> None:
+        """No process finishes by itself."""
