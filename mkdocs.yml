@@ -129,6 +129,7 @@ nav:
       - reference/glossary.md
   - Learn:
       - learn/simulating.md
+      - learn/own-protocol.md
       - learn/impossibility.md
       - reference/real-anomalies.md
   - Development:

@@ -264,6 +264,7 @@ def test_reference_implementations_know_only_the_trace() -> None:
         "tracekit.base.processes",
         "tracekit.base.proxy",
         "tracekit.base.shell",
+        "tracekit.history.models.alarm",
         "tracekit.inputs.find.samples",
         "tracekit.trace",
         "tracekit.vocabulary",

@@ -14,6 +14,7 @@ from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.plan import Design
 from reference_impls.runtime.process import Stable
 from reference_impls.workloads.bank import TRANSFER_TIMER, BankNode, Transfer
+from tracekit.vocabulary.snapshot import CONTROL
 
 
 class Bank(Node):
@@ -21,6 +22,7 @@ class Bank(Node):
 
     claims = "snapshot.consistent"
     _account: Account
+    _MESSAGE_PREFIX = CONTROL
 
     def on_snapshot(self, snapshot: int) -> None:
         """Initiates the snapshot with this number. Other nodes may initiate it too."""

@@ -8,6 +8,7 @@ from typing import Any
 from reference_impls.own.declared import Declared
 from reference_impls.protocols.chandy_lamport.node import ChandyLamportNode
 from reference_impls.protocols.chandy_lamport.protocol import DESIGN as SNAPSHOTS
+from reference_impls.protocols.raft.mutants import ELECTIONS, ISOLATED_LEADERS, VOTERS
 from reference_impls.protocols.raft.node import RaftNode
 from reference_impls.protocols.raft.protocol import DESIGN as RAFT
 from reference_impls.runtime.plan import Design
@@ -48,6 +49,8 @@ class Raft(Changed, RaftNode):
     claims = RAFT.claims
     tolerates = RAFT.tolerates
     _DESIGN = RAFT
+    # Most rules matter only in contested elections, which random faults rarely bring about.
+    _AMBUSHES = ((), (ISOLATED_LEADERS, ELECTIONS), (ELECTIONS, VOTERS))
     _RULES = ("may_vote_for", "is_up_to_date", "replicas_needed", "may_commit", "persistent_state")
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from reference_impls.own.guard import Guard, Steps
 from reference_impls.runtime.cluster import Cluster
-from reference_impls.runtime.faults import FAULTS
+from reference_impls.runtime.faults import FAULTS, Ambush
 from reference_impls.runtime.plan import Design, Progress
 from reference_impls.runtime.reference import plan_of, protocol_of, run_cluster
 from reference_impls.runtime.settings import command, require_known, validate
@@ -26,6 +26,7 @@ class Declared:
     claims: str | Sequence[str] = ()
     tolerates: str | Sequence[str] = ("reordering", "slow", "pause", "clock-drift", "clock-step")
     fifo = False
+    _AMBUSHES: tuple[tuple[Ambush, ...], ...] = ((),)
 
     @classmethod
     def _design(cls) -> Design:
@@ -50,7 +51,7 @@ class Declared:
             channels={**design.channels, "fifo": cls.fifo},
             transports=("sim",),
         )
-        return replace(protocol_of(design), simulate=partial(_simulate, design))
+        return replace(protocol_of(design), simulate=partial(_simulate, design, cls._AMBUSHES))
 
     def _copy_class_state(self) -> None:
         """With ``data = {}`` in the class, all replicas would share one store, and always agree."""
@@ -61,7 +62,12 @@ class Declared:
                 setattr(self, name, deepcopy(value))
 
 
-def _simulate(design: Design, simulation: Simulation, progress: Progress | None) -> Trace:
+def _simulate(
+    design: Design,
+    ambushes: Sequence[tuple[Ambush, ...]],
+    simulation: Simulation,
+    progress: Progress | None,
+) -> Trace:
     if simulation.transport == "tcp":
         raise TracekitError(
             "TK402",
@@ -75,7 +81,12 @@ def _simulate(design: Design, simulation: Simulation, progress: Progress | None)
     def make_node(name: str, *arguments: Any, **settings: Any) -> Guard:
         return Guard(name, partial(design.node, name, *arguments, **settings), steps)
 
-    cluster = Cluster(plan_of(replace(design, node=make_node), simulation, progress))
+    plan = plan_of(replace(design, node=make_node), simulation, progress)
+    if simulation.faults is None:
+        in_turn = ambushes[simulation.seed % len(ambushes)]
+        tolerated = tuple(ambush for ambush in in_turn if ambush.fault in plan.tolerates)
+        plan = replace(plan, schedule=replace(plan.schedule, ambushes=tolerated))
+    cluster = Cluster(plan)
     has_file = ".py" in design.name  # No command can name a class in a notebook.
     again = command(design, simulation, None) if has_file else None
     try:

@@ -56,6 +56,7 @@ class Node(Declared):
     stable: Mapping[str, Any]
     _cells: dict[str, Any]
     _effects: list[Effect]
+    _MESSAGE_PREFIX = ""
 
     def on_start(self) -> None:
         """Handles the first start, and each restart after a crash."""
@@ -75,7 +76,8 @@ class Node(Declared):
         """Sends a copy of a named tuple or a dataclass to a node."""
         if to not in self.nodes:
             raise ValueError(f"there is no node {to!r}; the nodes are {', '.join(self.nodes)}")
-        self._effects.append(Send(to, Letter(deepcopy(message), _read_fields(message))))
+        event = self._MESSAGE_PREFIX + type(message).__name__
+        self._effects.append(Send(to, Letter(event, _read_fields(message), deepcopy(message))))
 
     def reply(self, request: Request, value: Any = None) -> None:
         """Completes a client's call, from any node. `value` is a read's result, or None if unset."""
@@ -130,12 +132,9 @@ class Node(Declared):
 class Letter(NamedTuple):
     """A user's message in flight, with the fields of its rows."""
 
-    message: Any
+    event: str
     columns: Mapping[str, str]
-
-    @property
-    def event(self) -> str:
-        return type(self.message).__name__
+    message: Any
 
     def fields(self) -> Mapping[str, Any]:
         return self.columns

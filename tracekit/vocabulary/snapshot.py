@@ -112,8 +112,14 @@ EVENTS = {
 }
 
 
+CONTROL = "snapshot.control."
+"""Starts the name of a message of a user's own algorithm, which carries no money."""
+
+
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``records its state, 80 of the total, snapshot 2``."""
+    if name.startswith(CONTROL):
+        return _sent(fields, name.removeprefix(CONTROL))
     what = _WHAT.get(name)
     words = what(fields) if what else name.removeprefix("snapshot.").replace("_", " ")
     if fields.get("snapshot.id") is None:

@@ -171,6 +171,8 @@ ELECTIONS = Ambush("raft.become_leader", chance=0.9, down_ns=300 * MILLISECOND, 
 """New leaders crash, which causes many elections."""
 FREQUENT_ELECTIONS = Ambush("raft.become_leader", chance=0.5, down_ns=150 * MILLISECOND, times=40)
 """Half of the new leaders crash, so that many requests reach a leader that is still new."""
+VOTERS = Ambush("raft.request_vote", chance=0.5, down_ns=MILLISECOND, times=40)
+"""Servers crash right after they have voted, and are back within the same election."""
 SHORT_REIGNS = Ambush("raft.commit", chance=0.2, down_ns=600 * MILLISECOND, times=2)
 """Two leaders crash in turn, so that the third one finds a follower that is behind."""
 ISOLATED_LEADERS = Ambush(
@@ -204,7 +206,7 @@ BUGS = by_name(
         ),
         ForgetVote,
         ("loss", "reordering"),
-        (ELECTIONS, Ambush("raft.request_vote", chance=0.5, down_ns=MILLISECOND, times=40)),
+        (ELECTIONS, VOTERS),
     ),
     Bug(
         Mutant(
