@@ -99,7 +99,7 @@ def python(paths: dict[str, set[str]]) -> Surface:
         for name in names:
             try:
                 thing = getattr(importlib.import_module(module), name)
-            except (ImportError, AttributeError):
+            except ImportError, AttributeError:
                 continue
             found[f"python {module}:{name}"] = parameters(thing)
             if inspect.isclass(thing):
@@ -135,7 +135,7 @@ def parameters(thing: Any) -> list[str] | None:
         return None
     try:
         signature = inspect.signature(thing)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     found = []
     for parameter in signature.parameters.values():

@@ -41,7 +41,7 @@ def current_commit(root: Path) -> str:
     try:
         command = ["git", "rev-parse", "HEAD"]
         return subprocess.check_output(command, cwd=root, stderr=subprocess.DEVNULL, text=True)[:8]
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return "0"
 
 

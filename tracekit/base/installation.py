@@ -48,7 +48,7 @@ def describe_installation() -> str:
         return "no tracekit"
     try:
         tool = importlib.import_module("tracekit.version").TOOL
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         tool = "an unknown version"
 
     # The digest is kept, because a process goes on running the modules that it has loaded if the

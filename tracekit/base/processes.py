@@ -131,7 +131,7 @@ def _find_setpriv() -> str | None:
     probe = [setpriv, "--pdeathsig", "SIGKILL", sys.executable, "--version"]
     try:
         subprocess.run(probe, stdin=subprocess.DEVNULL, capture_output=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return None
     return setpriv
 

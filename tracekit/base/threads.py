@@ -49,7 +49,7 @@ class Task(Generic[R]):
             # Python waits for ever for a thread that runs out of memory as it starts.
             require_memory(THREAD_BYTES)
             self._thread.start()
-        except (RuntimeError, MemoryError):
+        except RuntimeError, MemoryError:
             self._run(call)
 
     def _run(self, call: Callable[[], R]) -> None:

@@ -160,7 +160,7 @@ def parse_duration(text: str) -> float:
     number = text.rstrip("numsh")
     try:
         seconds = float(number) * UNITS[text[len(number) :]]
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         seconds = -1.0
     if not 0 <= seconds < 1e9:
         if number == text:

@@ -148,7 +148,7 @@ class Workers(Generic[R]):
                 if number in self._delivered:
                     return
                 self._collect()
-        except (EOFError, OSError):  # A worker has died, probably for lack of memory.
+        except EOFError, OSError:  # A worker has died, probably for lack of memory.
             self.stop()
 
     def _assign(self, end: int) -> None:

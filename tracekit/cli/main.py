@@ -179,7 +179,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         message = io.StringIO()
         _with_pointer(error, typed).show(message)
         _fail(message.getvalue().removesuffix("\n"), EXIT_USAGE)
-    except (click.exceptions.Abort, KeyboardInterrupt):
+    except click.exceptions.Abort, KeyboardInterrupt:
         _fail("interrupted before a verdict was reached", 130)
     except Exception as error:
         if is_lack_of_memory(error):

@@ -45,7 +45,7 @@ def _find_groups(runs: Sequence[CheckedRun], batch: Batch) -> list[RunGroup]:
     try:
         batch.analyst.progress("comparing the logs", 0, 0)
         return group_by_lines(runs, [batch.find_trace(run.result) for run in runs])
-    except (KeyboardInterrupt, MemoryError):
+    except KeyboardInterrupt, MemoryError:
         return group_runs(runs)
     finally:
         batch.analyst.progress("", 0, 0)

@@ -202,7 +202,7 @@ def _step_name(name: str) -> str:
 def _of_json(text: str) -> str:
     try:
         return _edn(exact_json.loads(text))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return _edn(text)
 
 

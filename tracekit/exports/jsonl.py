@@ -103,7 +103,7 @@ def _is_canonical(text: str) -> bool:
     try:
         value = exact_json.loads(text)
         return value is not None and exact_json.dumps(value) == text
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
 
 

@@ -218,7 +218,7 @@ def _rewrite(text: str) -> str:
     try:
         again = json_text(_DECODER.decode(text))
         again.encode()  # This raises an error for a lone surrogate.
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     return again
 

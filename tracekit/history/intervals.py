@@ -236,7 +236,7 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
         if not len(last):
             last = first[:0]
         times = _nanoseconds(np.concatenate([first, last]), counted=first.dtype.kind in "iu")
-    except (pa.ArrowException, TypeError, OverflowError):
+    except pa.ArrowException, TypeError, OverflowError:
         raise TracekitError(
             "TK321",
             "start and end are not times of the same type",

@@ -275,7 +275,7 @@ def _rewrite(text: str, rivals: set[str], quoted: set[str]) -> str:
     try:
         rewritten = json_text(exact_json.replace_floats(exact_json.loads(text), identify))
         rewritten.encode()  # A column cannot hold half of a surrogate pair.
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     return rewritten
 

@@ -113,7 +113,7 @@ def _parsed(values: Column | None, row: int) -> Any:
     value = values.at(row) if values else None
     try:
         return json.loads(value) if isinstance(value, str) else value
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return value
 
 

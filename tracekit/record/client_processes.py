@@ -46,7 +46,7 @@ class ClientProcess:
         """Raises TracekitError TK505 if the process cannot load the client."""
         try:
             problem = self._pipe.recv()
-        except (EOFError, OSError):
+        except EOFError, OSError:
             problem = "its process exited"
         if problem:
             advice = "each client loads your file again, so it must do nothing but define things"
@@ -63,7 +63,7 @@ class ClientProcess:
         try:
             self._pipe.send((request, prefix))
             reply: tuple[Outcome, bool] = self._pipe.recv()
-        except (EOFError, OSError):
+        except EOFError, OSError:
             self.connected = False
             return Outcome("info", error="the client's process has exited")
         outcome, self.connected = reply

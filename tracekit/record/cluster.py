@@ -322,7 +322,7 @@ def _attempt(ask: Callable[[], T]) -> tuple[T | None, str]:
     """Returns the result of a question to a server, or else a description of the error."""
     try:
         return ask(), ""
-    except (TracekitError, NameError, ImportError):  # Waiting cannot cure these.
+    except TracekitError, NameError, ImportError:  # Waiting cannot cure these.
         raise
     except Exception as error:
         return None, describe_error(error)

@@ -224,7 +224,7 @@ def _arguments(
     """The given arguments in signature order, keyed by name, or by position if they have none."""
     try:
         parameters = list(inspect.signature(function).parameters.values())
-    except (TypeError, ValueError):  # written in C
+    except TypeError, ValueError:  # written in C
         parameters = []
     names = [
         parameter.name for parameter in parameters if parameter.kind < parameter.VAR_POSITIONAL

@@ -430,7 +430,7 @@ def _read_accounts(metadata: dict[str, str]) -> tuple[tuple[Account, ...], SetAs
     text = metadata.get("tracekit.accounts", "[]")
     try:
         return accounts_from_json(json.loads(text)), SetAsides()
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return (), SetAsides.of(
             [SetAside("metadata tracekit.accounts", "the entry cannot be read", text[:120])]
         )
@@ -570,7 +570,7 @@ def _processes(metadata: dict[str, str], place: str) -> list[str]:
     text = metadata.get("tracekit.processes", "[]")
     try:
         processes = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         processes = None
     if (
         not isinstance(processes, list)
@@ -603,7 +603,7 @@ def skipped_before(metadata: dict[str, str]) -> SetAsides:
         ):
             raise TypeError
         return SetAsides({str(k): int(v) for k, v in raw["counts"].items()}, first)
-    except (ValueError, KeyError, TypeError, AttributeError, OverflowError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, OverflowError, RecursionError:
         return SetAsides.of(
             [SetAside("metadata tracekit.set_aside", "the entry cannot be read", text[:120])]
         )

@@ -267,5 +267,5 @@ def parse_value(value: Any) -> Any:
     """The value that a cell spells in JSON, or else the cell as it is."""
     try:
         return json.loads(value) if isinstance(value, str) else value
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return value

@@ -38,7 +38,7 @@ def with_stored_cause(checks: Sequence[CheckResult], mark: Mark) -> list[CheckRe
     """
     try:
         cause = _from_stored(mark.cause or {})
-    except (KeyError, TypeError, ValueError, OverflowError):
+    except KeyError, TypeError, ValueError, OverflowError:
         return list(checks)
     if all(step.event != mark.event for step in cause.events):
         return list(checks)

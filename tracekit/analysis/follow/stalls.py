@@ -237,7 +237,7 @@ class StallWatch:
             view = self._build_view(is_growing=False)
             progress = self._search(view, is_asked, result.verdict is not Verdict.UNKNOWN)
             self._tell_end(view, progress.stall, is_last=True)
-        except (TracekitError, MemoryError):
+        except TracekitError, MemoryError:
             return without_progress(result, PARTLY_SEARCHED, is_asked, AFTERWARDS)
 
         is_stuck = progress.stall is not None and progress.stall.is_stuck

@@ -116,7 +116,7 @@ def file_bytes(file: Path, room: int) -> FileBytes:
             length = stream.seek(0, os.SEEK_END) - hole
         if start.startswith(MAGIC) and length * TINY >= room:
             return _table_bytes(file)
-    except (OSError, TracekitError):
+    except OSError, TracekitError:
         return FileBytes(0, 0)
     length *= COMPRESSION if start.startswith(MAGIC) or compression_of(start) else 1
     return FileBytes(length, TEXT_EXTRA * length)

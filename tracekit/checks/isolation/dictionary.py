@@ -69,7 +69,7 @@ class Dictionary:
         """The string parsed as JSON, or the string itself if it is not JSON."""
         try:
             return _DECODER.decode(self.text(code))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return self.text(code)
 
     def code(self, text: str) -> int:

@@ -91,7 +91,7 @@ def expand_steps(
             else:
                 txns.skip(old.txn[row:], why)
             break
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             new = [] if looks else [(F.UNKNOWN, key, value)]
             malformed += [] if txns.failed[txn] else [txn]
         made.extend(chain.from_iterable(new))

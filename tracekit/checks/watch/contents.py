@@ -48,7 +48,7 @@ class Contents(Watches):
         """The code of a JSON value, or of the new value of a cas."""
         try:
             value = json.loads(text)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             value = text
         if of_cas and not (isinstance(value, list) and len(value) == 2):
             return UNKNOWN

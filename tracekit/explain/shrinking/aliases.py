@@ -160,5 +160,5 @@ def parsed(text: str) -> tuple[Any, bool]:
     """The value that a string spells in JSON and true, or else the string and false."""
     try:
         return json.loads(text, parse_constant=str), True
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text, False

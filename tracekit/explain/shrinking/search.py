@@ -105,7 +105,7 @@ class Search:
             self.unit = self.call
             while self._drop_runs_of(1):
                 pass
-        except (OutOfBudgetError, KeyboardInterrupt):
+        except OutOfBudgetError, KeyboardInterrupt:
             return False
         return True
 

@@ -232,7 +232,7 @@ def _pair(values: Values, code: int) -> tuple[int, int]:
         return values.code(plain[1]), values.code(plain[2])
     try:
         pair: Any = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return -1, -1
     if not isinstance(pair, list) or len(pair) != 2:
         return -1, -1

@@ -247,7 +247,7 @@ def _initial(model: Model, value: str, at: str) -> str:
     try:
         assert model.begins is not None, "asked only where there is one"
         model.begins(frozen(json.loads(text)))
-    except (TypeError, ValueError, AttributeError):
+    except TypeError, ValueError, AttributeError:
         raise TracekitError(
             "TK302",
             f"a {model.name} cannot start with {value}",

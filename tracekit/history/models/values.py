@@ -51,7 +51,7 @@ def decoded(text: str) -> Hashable:
         value = json.loads(text)
         is_flat = type(value) is list and "{" not in text and text.count("[") == 1
         return tuple(value) if is_flat else frozen(value)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
 
 

@@ -202,7 +202,7 @@ def _atom(token: str) -> Any:
         ratio = _RATIO.fullmatch(token)
         if ratio:
             return Fraction(int(ratio[1]), int(ratio[2]))
-    except (ValueError, ZeroDivisionError, InvalidOperation):
+    except ValueError, ZeroDivisionError, InvalidOperation:
         raise EdnError("a number that is too long or divides by zero") from None
     if _NAME.fullmatch(token):
         return Symbol(token)

@@ -405,7 +405,7 @@ def _parse_all(distinct: pa.StringArray) -> Any:
         joined = f"[{','.join(texts)}]"
         plain = not pc.any(pc.match_substring_regex(distinct, _NOT_FOR_ORJSON.pattern)).as_py()
         return orjson.loads(joined) if plain else _DECODER.decode(joined)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return [text if too_deep(text) else parse(text) for text in texts]
 
 

@@ -137,7 +137,7 @@ def _parse(text: str) -> dict[str, int] | None:
     for written in (text, text.replace('\\"', '"')):
         try:
             clock = json.loads(written)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             continue
         if not isinstance(clock, dict):
             return None

@@ -160,7 +160,7 @@ def _encode_values(series: Any) -> list[str | None]:
             continue
         try:
             texts.append(exact_json.dumps(value))
-        except (TypeError, ValueError):  # The user has put another kind of object in its place.
+        except TypeError, ValueError:  # The user has put another kind of object in its place.
             texts.append(_as_field("value", [value])[0].as_py())
     return texts
 

@@ -106,7 +106,7 @@ def _call(function: Callable[[Path], Any], reader: str, file: Path) -> list[Any]
             result = function(path)
             if isinstance(result, Iterable) and not isinstance(result, Mapping | str | bytes):
                 return [_copy(record, reader) for record in result]
-        except (MemoryError, TracekitError):
+        except MemoryError, TracekitError:
             raise
         except (Exception, SystemExit) as error:
             raise _error(

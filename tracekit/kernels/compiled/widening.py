@@ -42,14 +42,14 @@ class WideItems:
         # A memoryview is the fastest way to one item, but it has no rows.
         try:
             item = self._items[index]
-        except (NotImplementedError, TypeError):
+        except NotImplementedError, TypeError:
             return widen(self._array[index])
         return WideItems(self._array[index]) if type(item) is memoryview else item
 
     def __setitem__(self, index: Any, number: Any) -> None:
         try:
             self._items[index] = number
-        except (NotImplementedError, TypeError, ValueError):
+        except NotImplementedError, TypeError, ValueError:
             self._array[index] = _truncate(self.dtype, number)
 
     def __array__(self, dtype: object = None, copy: object = None) -> NDArray[Any]:

@@ -237,7 +237,7 @@ def _read(text: str, rule: Callable[[_Reader, ast.expr], T]) -> T:
             f"the expression cannot be read: {error.msg}",
             want=_EXAMPLE,
         )
-    except (ValueError, RecursionError, MemoryError):
+    except ValueError, RecursionError, MemoryError:
         raise_error(
             text,
             0,

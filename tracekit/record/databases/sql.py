@@ -35,7 +35,7 @@ def parse(text: str) -> sa.URL:
         if url.drivername in ("postgres", "postgresql"):
             url = url.set(drivername="postgresql+psycopg")
         url.get_dialect().import_dbapi()
-    except (sa.exc.ArgumentError, ValueError):
+    except sa.exc.ArgumentError, ValueError:
         raise TracekitError(
             "TK500",
             "this is not the URL of a known kind of database",

@@ -76,7 +76,7 @@ class ZooKeeperClient(VersionedClient):
                 _, stat = self._wait(self._zk.create_async(key, data, include_data=True))
             else:
                 stat = self._wait(self._zk.set_async(key, data, version))
-        except (BadVersionError, NodeExistsError):
+        except BadVersionError, NodeExistsError:
             return False
         self.revision = stat.mzxid
         return True

@@ -70,7 +70,7 @@ def decode(text: str) -> Any:
     """Returns the value of some JSON. Anything else stays a string."""
     try:
         return exact_json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
 
 

@@ -136,7 +136,7 @@ def _respell(members: pa.Array, plain: str, spell: Callable[[Any], str | None]) 
         try:
             spelled = spell(exact_json.loads(text) if text else None)
             (spelled or "").encode()  # A column cannot hold half of a surrogate pair.
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return None
         return spelled
 
@@ -151,7 +151,7 @@ def _parse(text: str) -> list[dict[str, Any]] | None:
     try:
         steps = parse_printed_steps(text) if text.startswith(PRINTED) else exact_json.loads(text)
         _json(steps).encode()  # a column cannot hold half of a surrogate pair
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return [_step(step) for step in steps] if isinstance(steps, list) else None
 

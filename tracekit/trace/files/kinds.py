@@ -44,7 +44,7 @@ def _has_trace_columns(path: Path) -> bool:
     try:
         with path.open("rb") as file:
             schema = pq.read_schema(file)
-    except (OSError, ValueError, pa.ArrowException):
+    except OSError, ValueError, pa.ArrowException:
         return False
     is_ours = "seq" in schema.names or b"tracekit.run" in (schema.metadata or {})
     return is_ours and {"process", "kind"} <= set(schema.names)

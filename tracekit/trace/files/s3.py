@@ -69,7 +69,7 @@ def _read_profile(name: str, config_file: str, credentials_file: str) -> Mapping
 def _read_sections(file: str) -> dict[str, dict[str, str]]:
     try:
         text = Path(file).expanduser().read_text("utf-8-sig", "replace")
-    except (OSError, RuntimeError):  # There is no such file, or no home folder.
+    except OSError, RuntimeError:  # There is no such file, or no home folder.
         return {}
     parser = configparser.RawConfigParser(strict=False)
     try:

@@ -68,7 +68,7 @@ def marked_tests(run: Run) -> SeveralTests | None:
         tests = tuple(filter(None, map(parse_test, plain["tests"])))
         parents = np.array(plain["parents"], np.int64).reshape(len(tests))
         starts, owners, is_unclear = np.array(plain["stretches"], np.int64).reshape(-1, 3).T
-    except (KeyError, TypeError, ValueError, OverflowError):
+    except KeyError, TypeError, ValueError, OverflowError:
         return None
     is_valid = len(owners) and owners.min() >= 0 and owners.max() < len(tests)
     return SeveralTests(tests, parents, starts, owners, is_unclear > 0) if is_valid else None

@@ -67,7 +67,7 @@ def parse_context(text: object) -> Context | str:
 
     try:
         entry = orjson.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return "not JSON"
     if not isinstance(entry, dict):
         return "no JSON object"
@@ -102,7 +102,7 @@ def header_of(headers: Any) -> str | bytes | None:
                 and isinstance(value, (str, bytes))
             ):
                 return value
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         pass  # the argument is not a collection of headers
     return None
 

@@ -114,7 +114,7 @@ def _parse(text: str | None, kind: type) -> Any:
     """Parses a JSON list or object that came through pandas. Anything else counts as empty."""
     try:
         parsed = json.loads(text or "null")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return kind()
     return parsed if isinstance(parsed, kind) else kind()
 

@@ -111,7 +111,7 @@ def _json_record(record: dict[str, Any]) -> Record:
 def _as_time(value: Any) -> int:
     try:
         time = int(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return 0
     return time if 0 < time < 1 << 63 else 0
 

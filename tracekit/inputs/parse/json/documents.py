@@ -89,7 +89,7 @@ def _has_documents(texts: pa.Array, names: Collection[str]) -> bool:
 def _parse(text: str) -> Any:
     try:
         return json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

@@ -48,7 +48,7 @@ def parse_object(line: bytes) -> dict[str, Any] | None:
             row: dict[str, Any] = exact_json.loads(text)
         except ValueError:
             row = exact_json.loads(_as_strict_json(text))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return row
 
@@ -129,7 +129,7 @@ def repeated_keys(objects: pa.Array, keys: Collection[str]) -> dict[int, str]:
     ):
         try:
             pairs = json.loads(_as_strict_json(objects[row].as_py()), object_pairs_hook=tuple)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             continue
         last = dict(pairs) if isinstance(pairs, tuple) else {}
         key = next(

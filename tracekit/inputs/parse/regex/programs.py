@@ -67,7 +67,7 @@ def compile_program(expression: str) -> Program | None:
     parser = _Parser(expression)
     try:
         code = parser.alternatives(ignore_case=False).code
-    except (_Unsupported, RecursionError):
+    except _Unsupported, RecursionError:
         return None
     if not code or code[0][0] != BEGIN:
         code = [*_repeat(parser.atom("."), 0, UNBOUNDED, lazy=True).code, *code]
@@ -85,7 +85,7 @@ def compile_search(expression: str) -> Program | None:
         if not expression.isascii():
             return None
         return parser.program(parser.group("", ignore_case=False).code)
-    except (_Unsupported, RecursionError):
+    except _Unsupported, RecursionError:
         return None
 
 

@@ -465,7 +465,7 @@ def _convert(item: Any, unit: str) -> int | None:
             time: int | None = scale(item, unit)
         else:
             time = _parse(item.text if isinstance(item, Numeral) else label(item).strip(), unit)
-    except (ValueError, ArithmeticError, re.error):
+    except ValueError, ArithmeticError, re.error:
         # strptime compiles its format to a regular expression
         return None
     return time if time is not None and are_int64([time]) else None

@@ -19,7 +19,7 @@ def parse_layout(file: MappingText, raw: Mapping[str, Any]) -> Layout:
     encoding = raw.get("encoding", "")
     try:
         codecs.lookup(encoding or "utf-8")
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         raise file.invalid(
             "encoding", encoding, "the name of an encoding, such as latin-1, utf-16 or cp1252"
         ) from None

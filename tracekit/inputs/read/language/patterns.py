@@ -118,7 +118,7 @@ class Backtracking:
             timeout = min(TIME_LIMIT_S, max(deadline - time.process_time(), 0))
             try:
                 match = None if text is None else self.compiled.search(text, timeout=timeout)
-            except (TimeoutError, MemoryError):
+            except TimeoutError, MemoryError:
                 raise TracekitError(
                     "TK203",
                     "the regular expression takes too long",
@@ -272,7 +272,7 @@ def _tree_of(text: str) -> Any:
     """Returns None for a pattern that only RE2 understands."""
     try:
         return None if _has_posix_class(text) else _parse(text)
-    except (re.error, ValueError, OverflowError, RecursionError):
+    except re.error, ValueError, OverflowError, RecursionError:
         return None
 
 

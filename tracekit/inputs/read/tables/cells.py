@@ -140,7 +140,7 @@ def _parse_all(cells: Values, *, exact: bool) -> list[Any] | None:
         return None
     try:
         return [parse(text, exact=exact) for text in cells.labels]
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 
@@ -153,5 +153,5 @@ def _value_of(cell: Any) -> Any:
     try:
         is_json = cell[:1] in '[{"' or cell in ("true", "false", "null")
         return parse(cell, exact=True) if is_json else number_or_text(cell, exact=True)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return cell

@@ -208,7 +208,7 @@ class Clocks:
         for number, cell in enumerate(distinct, 1):
             try:
                 parsed[cell] = parse_clock(cell)
-            except (ValueError, TypeError):
+            except ValueError, TypeError:
                 if len(parsed) < MOST * number - 1:
                     return None
         if keys := {key for clock in parsed.values() if isinstance(clock, dict) for key in clock}:

@@ -255,7 +255,7 @@ def _bincode_transactions(path: Path, data: bytes) -> Int64:
                 (size,) = length(data, at)
                 table += session, at + 8, size
                 at += 8 + EVENT * size + 1
-    except (struct.error, OverflowError):
+    except struct.error, OverflowError:
         at = len(data) + 1
 
     if at != len(data):

@@ -299,7 +299,7 @@ def _changes(event: dict[str, Any]) -> tuple[tuple[str, str], ...]:
             (_text(change, "action"), _text(change, "nid"))
             for change in event["prop"]["cc"]["changes"]
         )
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return ()
 
 

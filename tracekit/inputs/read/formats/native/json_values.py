@@ -242,7 +242,7 @@ class Values:
         if kinds <= _NATIVE_TYPES.get(want, set()):
             try:
                 return pa.array(values, ARROW[want])
-            except (pa.ArrowException, OverflowError):
+            except pa.ArrowException, OverflowError:
                 pass  # an integer does not fit in 64 bits
         if kinds == {str} and want in ("int64", "float64"):
             values = without_separators(pa.array(values, pa.string())).to_pylist()

@@ -156,7 +156,7 @@ class Metadata:
                 for e in value["first"]
             )
             self.set_aside = SetAsides({str(k): int(v) for k, v in value["counts"].items()}, first)
-        except (ValueError, KeyError, TypeError, AttributeError, OverflowError):
+        except ValueError, KeyError, TypeError, AttributeError, OverflowError:
             raise _malformed(
                 "set_aside", value, '{"counts": {reason: count}, "first": [...]}', at
             ) from None

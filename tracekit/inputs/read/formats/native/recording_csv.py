@@ -285,7 +285,7 @@ def _read_metadata(pieces: list[Column], lines: Int64, metadata: Metadata) -> No
         text = "".join(str(piece.at(row) or "") for piece in pieces)
         try:
             metadata.begin(dict(orjson.loads(text)), int(lines[row]))
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             raise TracekitError(
                 "TK107",
                 f"the column {CSV_METADATA} is damaged",
@@ -353,7 +353,7 @@ def _add(field: Field, cells: pa.Array, batch: Any) -> None:
     for row, text in enumerate(cells.to_pylist()):
         try:
             parsed.append(_parse_cell(field, text, needs_care[row]) if text else None)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             parsed.append(None)
             field.bad(field.count + row, text)
     field.add(parsed)

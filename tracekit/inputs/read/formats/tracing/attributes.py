@@ -100,7 +100,7 @@ def _array(values: list[Any]) -> pa.Array:
         array = pa.array(values)
         if array.type in TYPES:
             return array
-    except (pa.ArrowException, TypeError, ValueError, OverflowError):
+    except pa.ArrowException, TypeError, ValueError, OverflowError:
         pass
     return pa.array(
         [value if isinstance(value, str | None) else json_text(value) for value in values],

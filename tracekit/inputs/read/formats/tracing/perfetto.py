@@ -120,7 +120,7 @@ class _EventCollector:
                     self.used += 1
                 else:
                     self.rejects.ignored += 1
-            except (KeyError, TypeError, ValueError, OverflowError):
+            except KeyError, TypeError, ValueError, OverflowError:
                 self.rejects.add(
                     line, "the trace event lacks a field, or has one of the wrong type"
                 )

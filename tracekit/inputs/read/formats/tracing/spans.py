@@ -184,7 +184,7 @@ def texts(values: Sequence[Any]) -> pa.Array:
     """Converts values to strings, using `str` for other types."""
     try:
         return pa.array(values, pa.string())
-    except (pa.ArrowException, TypeError, ValueError):
+    except pa.ArrowException, TypeError, ValueError:
         return pa.array([None if value is None else str(value) for value in values], pa.string())
 
 
@@ -192,7 +192,7 @@ def times(values: Sequence[Any]) -> Int64:
     """Converts times from numbers or numeric strings. A missing time is `NO_TIME`."""
     try:
         return numbers_of(pc.fill_null(pa.array(values).cast(pa.int64()), NO_TIME))
-    except (pa.ArrowException, TypeError, ValueError, OverflowError):
+    except pa.ArrowException, TypeError, ValueError, OverflowError:
         return np.array([_time(value) for value in values], np.int64)
 
 
@@ -213,7 +213,7 @@ def end_times(starts: Sequence[int | None], durations: Sequence[int | None]) -> 
 def _time(value: Any) -> int:
     try:
         number = int(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return NO_TIME
     return number if abs(number) < MAX_TIME else NO_TIME
 

@@ -193,7 +193,7 @@ class ColumnReader:
         for item in values.items:
             try:
                 items.append(change(item))
-            except (ValueError, TypeError, OverflowError, RecursionError):
+            except ValueError, TypeError, OverflowError, RecursionError:
                 items.append(None)
         return self.replace_values(source, values, items, reason, applies)
 
