@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from tracekit.base.immutable import public_value
 from tracekit.base.memory import ShortageError
@@ -37,11 +37,8 @@ from tracekit.vocabulary import describe, find_field
 if TYPE_CHECKING:
     from tracekit.base.arrays import Bool
 
-T = TypeVar("T")
-F = TypeVar("F", bound=Callable[..., Any])
 
-
-def transient(function: F) -> F:
+def transient[F: Callable[..., Any]](function: F) -> F:
     """Marks a function or class for `Execution.derive` whose result is large.
 
     The result is of use to only one family of checks.
@@ -281,7 +278,7 @@ class Execution:
             return f"<{model.name}>"
         return model and model.partition(":")[0].strip()
 
-    def derive(self, function: Callable[[Execution], T]) -> T:
+    def derive[T](self, function: Callable[[Execution], T]) -> T:
         """Returns ``function(self)``, computed only once, so that checks can share their work."""
         if function not in self._derived:
             self._derived[function] = function(self)
@@ -299,7 +296,7 @@ class Execution:
         if any(view() is not None for view in views):  # The parts of a view often refer back to it.
             gc.collect()
 
-    def assuming(
+    def assuming[T](
         self,
         function: Callable[[Execution], T],
         instead: Callable[[Execution], T] | T | None = None,

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import cache
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -44,8 +44,6 @@ from tracekit.trace.trace import Trace
 STORES = ("abd", "primary-backup", "causal-kv", "eventual-kv")
 MEMBERS = ("n1", "n2", "n3")
 
-Node = TypeVar("Node", bound=AbdNode | Replica)
-
 
 def read(key: str, number: int, client: str = "c1") -> Request:
     return Request(Command(client, number, "read", key, None))
@@ -59,7 +57,9 @@ def sent(effects: Sequence[Effect], to: str | None = None) -> list[Any]:
     return [e.message for e in effects if isinstance(e, (Send, Reply)) and to in (None, e.to)]
 
 
-def restarted(make: type[Node], name: str, *steps: Sequence[Effect]) -> Node:
+def restarted[Node: AbdNode | Replica](
+    make: type[Node], name: str, *steps: Sequence[Effect]
+) -> Node:
     """The same node after a crash, with what these steps had made stable."""
     stable = Stable()
     for step in steps:

@@ -9,12 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import fields
 from functools import wraps
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-def accepts_old_order(
+def accepts_old_order[T](
     inserted: Collection[str], old_types: Mapping[str, type]
 ) -> Callable[[type[T]], type[T]]:
     """Makes a dataclass translate positional arguments that are in the old order.

@@ -9,13 +9,11 @@ construct are a `public_value`.
 from __future__ import annotations
 
 from dataclasses import MISSING, FrozenInstanceError, dataclass, field, fields
-from typing import Any, TypeVar, dataclass_transform
-
-T = TypeVar("T")
+from typing import Any, dataclass_transform
 
 
 @dataclass_transform(frozen_default=True, eq_default=False, field_specifiers=(field,))
-def immutable(cls: type[T]) -> type[T]:
+def immutable[T](cls: type[T]) -> type[T]:
     """Like ``@dataclass(frozen=True, eq=False)``, but without ``__post_init__``.
 
     An object equals only itself.
@@ -62,13 +60,13 @@ def immutable(cls: type[T]) -> type[T]:
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
-def immutable_value(cls: type[T]) -> type[T]:
+def immutable_value[T](cls: type[T]) -> type[T]:
     """As ``@dataclass(frozen=True)``: objects with equal fields are equal."""
     return _with_equality(immutable(cls))
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
-def public_value(cls: type[T]) -> type[T]:
+def public_value[T](cls: type[T]) -> type[T]:
     """As `immutable_value`, but with a compiled ``__init__``, whose signature `help` shows.
 
     Users may subclass it.
@@ -79,7 +77,7 @@ def public_value(cls: type[T]) -> type[T]:
     return _with_equality(cls)
 
 
-def _with_equality(cls: type[T]) -> type[T]:
+def _with_equality[T](cls: type[T]) -> type[T]:
     made: Any = cls
     compared = [f.name for f in fields(made) if f.compare]
 
@@ -93,7 +91,7 @@ def _with_equality(cls: type[T]) -> type[T]:
     return cls
 
 
-def amend(value: T, /, **changes: Any) -> T:
+def amend[T](value: T, /, **changes: Any) -> T:
     """Like `dataclasses.replace`, but many times faster: it copies the fields without ``__init__``.
 
     It suits only classes without ``__post_init__``, descriptors or cached properties.

@@ -11,13 +11,10 @@ from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import lru_cache, wraps
 from pathlib import Path
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from tracekit.base.threads import require_memory
 from tracekit.errors import TracekitError
-
-P = ParamSpec("P")
-R = TypeVar("R")
 
 CONTAINER = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
 """Where Linux publishes a container's limit. A process that exceeds it is killed without a
@@ -262,7 +259,7 @@ def sharing_results(results: dict[object, Any] | None = None) -> Iterator[None]:
         _shared_results.reset(token)
 
 
-def shared(function: Callable[P, R]) -> Callable[P, R]:
+def shared[**P, R](function: Callable[P, R]) -> Callable[P, R]:
     """Marks a function for `sharing_results`. Its arguments must be hashable."""
 
     @wraps(function)

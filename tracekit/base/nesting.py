@@ -5,9 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
-from typing import Any, TypeVar
-
-Text = TypeVar("Text")
+from typing import Any
 
 MAX_DEPTH = 100
 """Every reader takes this many levels. No real input has more."""
@@ -52,7 +50,7 @@ def quote_deep_members(record: str) -> str:
     return "".join([*parts, record[copied:]])
 
 
-def parse_shallow(parse: Callable[[Text], Any], text: Text) -> Any:
+def parse_shallow[Text](parse: Callable[[Text], Any], text: Text) -> Any:
     """Parses JSON or TOML with `parse`. Raises NestingError if the value nests too deeply."""
     try:
         value = parse(text)

@@ -15,15 +15,12 @@ from __future__ import annotations
 import weakref
 from bisect import bisect_right
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import concat
-
-T = TypeVar("T")
-Array = TypeVar("Array", bound=NDArray[Any])
 
 MIN_PACKED = 1 << 18
 """Shorter arrays take too little memory to be worth packing."""
@@ -147,7 +144,7 @@ def expanded(array: NDArray[Any] | Packed) -> NDArray[Any]:
     return array.expand() if isinstance(array, Packed) else array
 
 
-class packed_property(Generic[Array]):  # noqa: N801  # named like the decorator that it replaces
+class packed_property[Array: NDArray[Any]]:  # noqa: N801  # named like the decorator that it replaces
     """Like `functools.cached_property`, for an array that is kept `in_runs`."""
 
     def __init__(self, compute: Callable[[Any], Array]) -> None:
@@ -167,7 +164,7 @@ class packed_property(Generic[Array]):  # noqa: N801  # named like the decorator
         return array
 
 
-class Expanding(Generic[T]):
+class Expanding[T]:
     """An attribute, or a field of a dataclass, that may be given a `Packed` array.
 
     It is always read as a full array.
@@ -194,7 +191,7 @@ class Expanding(Generic[T]):
         return expanded(instance.__dict__[self._name])
 
 
-class Writable(Expanding[T]):
+class Writable[T](Expanding[T]):
     """An `Expanding` attribute whose array may be changed in place.
 
     Reading it replaces a packed or read-only array with a writable one, so that a change lasts.

@@ -13,10 +13,6 @@ from contextvars import ContextVar
 from functools import partial
 from itertools import chain, islice
 from math import inf
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 MIN_SLICE = 200_000
 """Fewer rows than this are not worth a thread."""
@@ -36,7 +32,7 @@ def require_memory(size: int) -> None:
         raise MemoryError from None
 
 
-class Task(Generic[R]):
+class Task[R]:
     """A call in a daemon thread.
 
     Unlike with `concurrent.futures`, the process can exit without waiting for it.
@@ -80,7 +76,7 @@ class Task(Generic[R]):
         return self._result
 
 
-def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
+def parallel_map[T, R](function: Callable[[T], R], items: Sequence[T]) -> list[R]:
     """Applies the function to each item, on all processors."""
     if len(items) < 2 or processors() < 2:
         return list(map(function, items))
@@ -96,7 +92,7 @@ def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
     return [task.result() for task in tasks]
 
 
-def parallel_stream(function: Callable[[T], R], items: Iterator[T]) -> Iterator[R]:
+def parallel_stream[T, R](function: Callable[[T], R], items: Iterator[T]) -> Iterator[R]:
     """Yields the results of `parallel_map` in order, taking only one item per processor ahead."""
     first = list(islice(items, 2))
     if len(first) < 2 or processors() < 2:

@@ -20,11 +20,10 @@ import time
 from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Generic, NoReturn, Self, TypeVar
+from typing import Any, NoReturn, Self
 
 from tracekit.base.threads import processors, use_one_processor
 
-R = TypeVar("R")
 Reducers = Mapping[type, Callable[[Any], Any]]
 
 MIN_WORK_S = 0.15
@@ -55,7 +54,7 @@ def available_workers() -> int:
     return 0
 
 
-class Workers(Generic[R]):
+class Workers[R]:
     """Computes ``task(0)``, ``task(1)`` and so on ahead of time, if that pays.
 
     Use it in a ``with`` block.

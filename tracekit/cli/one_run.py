@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from tracekit.inputs.whole.runs import Inputs
     from tracekit.trace.trace import Trace
 
-F = TypeVar("F", bound=Callable[..., Any])
 
 SHARED = (
     "check", "never", "inevitable", "monitor", "from_", "model", "expect", "causality", "skew", "budget", "complete",
@@ -29,7 +28,7 @@ SHARED = (
 )  # fmt: skip
 
 
-def run_options(function: F) -> F:
+def run_options[F: Callable[..., Any]](function: F) -> F:
     """Gives a command the `SHARED` options, exactly as `analyze` defines them."""
     shared = [option for option in analyze.command.params if option.name in SHARED]
     function.__click_params__ = [*vars(function).get("__click_params__", ()), *shared[::-1]]  # type: ignore[attr-defined]

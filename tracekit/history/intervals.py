@@ -6,7 +6,7 @@ import reprlib
 from collections.abc import Callable, Collection, Mapping, Sequence
 from operator import itemgetter
 from types import NoneType
-from typing import Any, Literal, NamedTuple, TypeAlias, get_args
+from typing import Any, Literal, NamedTuple, get_args
 
 import numpy as np
 import pyarrow as pa
@@ -24,7 +24,7 @@ from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching, numb
 from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.trace import Trace
 
-Values: TypeAlias = "list[Any] | pa.Array"
+type Values = list[Any] | pa.Array
 REQUIRED = ("client", "f", "start", "end")
 Outcome = Literal["ok", "fail", "info"]
 READS = (

@@ -19,7 +19,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import cache, partial
 from types import FunctionType, ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 from tracekit.base.threads import require_memory
 from tracekit.kernels.compiled.widening import interpret
@@ -49,7 +49,6 @@ LLVM_LIBRARY_BYTES = 256 << 20
 """More than the size of LLVM's library. If this much is free, a lack of memory did not keep it from
 loading."""
 
-F = TypeVar("F", bound=Callable[..., Any])
 
 _loaded: dict[tuple[FunctionType, object], Callable[..., Any]] = {}
 """The compiled kernels, by plain function and argument types. One that cannot be compiled stands
@@ -74,12 +73,12 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_expect_many_jobs)
 
 
-def kernel(function: F) -> F:
+def kernel[F: Callable[..., Any]](function: F) -> F:
     """Marks a function that is written in the language of kernels."""
     return function
 
 
-def hot_kernel(function: F) -> F:
+def hot_kernel[F: Callable[..., Any]](function: F) -> F:
     """Marks a kernel that gains much from vector instructions or from optimized loops.
 
     It takes twice as long to compile, so measure first.

@@ -8,12 +8,10 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
-from typing import Any, ClassVar, NoReturn, Self, TypeVar
+from typing import Any, ClassVar, NoReturn, Self
 
 from tracekit.history.models.values import Record, compared_by_identity
 from tracekit.monitors.events import Event, Pattern
-
-Method = TypeVar("Method", bound=Callable[..., Any])
 
 
 class Disabled(Exception):
@@ -26,7 +24,7 @@ def require(condition: object, reason: str = "") -> None:
         raise Disabled(reason)
 
 
-def action(*names: str, **where: Any) -> Callable[[Method], Method]:
+def action[Method: Callable[..., Any]](*names: str, **where: Any) -> Callable[[Method], Method]:
     """Marks a method ``(self, event)`` as the action for some events.
 
     It returns the next state, or yields several.
@@ -43,7 +41,7 @@ def action(*names: str, **where: Any) -> Callable[[Method], Method]:
     return declare
 
 
-def hidden(method: Method) -> Method:
+def hidden[Method: Callable[..., Any]](method: Method) -> Method:
     """Marks a method ``(self)`` as an action that leaves no event.
 
     It may happen at any time, any number of times.

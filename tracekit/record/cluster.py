@@ -9,7 +9,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Self, TypeVar
+from typing import TYPE_CHECKING, Self
 
 from tracekit.base.proxy import LOOPBACK
 from tracekit.errors import TracekitError
@@ -20,7 +20,6 @@ from tracekit.record.signals import require_unix, uninterrupted
 if TYPE_CHECKING:
     from tracekit.record.host import Host
 
-T = TypeVar("T")
 
 WAIT_LIMIT_S = 120.0
 """How long to wait for something that should happen promptly. It is generous enough for a busy
@@ -244,7 +243,7 @@ class Cluster(ABC):
 
     # Waiting
 
-    def wait_for(
+    def wait_for[T](
         self, what: str, condition: Callable[[], T | None], *, seconds: float = WAIT_LIMIT_S
     ) -> T:
         """Polls until `condition` gives a true value, and returns it.
@@ -318,7 +317,7 @@ def host_of(cluster: Cluster) -> Host:
     return cluster._host
 
 
-def _attempt(ask: Callable[[], T]) -> tuple[T | None, str]:
+def _attempt[T](ask: Callable[[], T]) -> tuple[T | None, str]:
     """Returns the result of a question to a server, or else a description of the error."""
     try:
         return ask(), ""

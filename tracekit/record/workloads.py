@@ -130,7 +130,7 @@ class Supply:
         return number
 
 
-Script = Generator[Request, Outcome, None]
+Script = Generator[Request, Outcome]
 """Yields one client's calls forever, and is sent the outcome of each."""
 
 

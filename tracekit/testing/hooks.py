@@ -41,7 +41,7 @@ class RecordedTest:
         self.recording.close(check=self.passed)
 
     @pytest.hookimpl(wrapper=True, trylast=True)
-    def pytest_runtest_call(self) -> Generator[None, None, None]:
+    def pytest_runtest_call(self) -> Generator[None]:
         """Checks the calls before teardown as well.
 
         In teardown, pytest would count a violation as "1 passed, 1 error".

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Self, TypeVar, Unpack, cast
+from typing import Any, Self, Unpack, cast
 from urllib.parse import quote
 
 from tracekit.api import Settings, execution_of, patterns_of, settings_of
@@ -28,7 +28,6 @@ from tracekit.trace.trace import Trace
 
 __tracebackhide__ = True
 
-T = TypeVar("T")
 VARIABLE = "TRACEKIT_RECORDING"
 """The environment variable that holds the folder of the test's recording."""
 JOURNAL = "calls"
@@ -104,7 +103,7 @@ class Recording:
         self._settings.update(settings)
         self._checked_bytes = -1
 
-    def wrap(self, client: T, name: str | None = None, /, **methods: str | None) -> T:
+    def wrap[T](self, client: T, name: str | None = None, /, **methods: str | None) -> T:
         """Returns a proxy for `client` that records its public methods as operations.
 
         All wrapped objects count as clients of one store. Raises TracekitError TK322 for a method

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import CancelledError
 from contextlib import ExitStack, contextmanager
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 from tracekit.base import installation
 from tracekit.base.immutable import immutable
@@ -23,8 +23,6 @@ from tracekit.base.memory import BASE, MINIMUM, keep_freed, set_limit
 from tracekit.base.threads import Task
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
-
-R = TypeVar("R")
 
 # How long to wait for the scheduler, and for a worker if there is none.
 CONNECT_S = 10.0
@@ -53,7 +51,9 @@ class Cluster:
     workers: int
     memory: int
 
-    def starmap(self, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]) -> Iterator[R]:
+    def starmap[R](
+        self, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]
+    ) -> Iterator[R]:
         """See `Engine`. Raises TracekitError TK116 if the cluster fails."""
         import cloudpickle
 

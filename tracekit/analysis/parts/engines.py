@@ -6,14 +6,13 @@ Workers exchange scratch files, so an engine needs no shuffle of its own.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 from tracekit.base.immutable import immutable
 
 if TYPE_CHECKING:
     from tracekit.analysis.parts.scratch import Scratch
 
-R = TypeVar("R")
 Progress = Callable[[str, int, int], None]
 """Is told what is being done, how many of its steps are done, and their total."""
 
@@ -29,7 +28,9 @@ class Engine(Protocol):
     def memory(self) -> int:
         """How many bytes one task may use for its rows."""
 
-    def starmap(self, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]) -> Iterator[R]:
+    def starmap[R](
+        self, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]
+    ) -> Iterator[R]:
         """Yields ``function(*arguments)`` for each task, in order. Raises what a task raises."""
 
 
@@ -40,7 +41,9 @@ class Local:
     memory: int
     workers: int = 0
 
-    def starmap(self, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]) -> Iterator[R]:
+    def starmap[R](
+        self, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]
+    ) -> Iterator[R]:
         """See `Engine`."""
         return (function(*arguments) for arguments in tasks)
 
@@ -57,7 +60,7 @@ class Workplace:
     progress: Progress = lambda what, done, total: None
     for_report: bool = False
 
-    def tasks(
+    def tasks[R](
         self, what: str, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]
     ) -> Iterator[R]:
         """Has the engine do some tasks, and reports the progress."""

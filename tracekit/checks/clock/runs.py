@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TypeVar
 
 import numpy as np
 
@@ -21,11 +20,12 @@ from tracekit.order.precedence.real_time import ordering_clock, physical_clock
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-ClocksT = TypeVar("ClocksT", bound=CountingClocks)
 FIRST_STAMP = 1
 
 
-def judge_each_run(clocks: ClocksT, judge: Callable[[ClocksT], Finding]) -> Finding:
+def judge_each_run[ClocksT: CountingClocks](
+    clocks: ClocksT, judge: Callable[[ClocksT], Finding]
+) -> Finding:
     """Applies a rule to each run on its own, and adds up the findings."""
     runs = _rows_by_run(clocks)
     if not runs:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, field, replace
 from functools import partial
 from graphlib import CycleError, TopologicalSorter
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -48,7 +48,6 @@ DISTINCT = "write unique values, which makes the check decidable"
 RETRY = "have clients retry or read back operations that got no response"
 
 CAUSES = (Link.PROGRAM_ORDER, Link.READS_FROM, Link.MESSAGE)
-StepT = TypeVar("StepT", int, str)
 
 
 def applies(execution: Execution) -> bool:
@@ -450,7 +449,9 @@ def _tell_in_causal_order(violation: Violation) -> Violation:
     return replace(violation, events=tuple(events[name] for name in (*others, culprit)))
 
 
-def _put_causes_first(steps: list[StepT], ties: Sequence[tuple[StepT, StepT, str]]) -> list[StepT]:
+def _put_causes_first[StepT: (int, str)](
+    steps: list[StepT], ties: Sequence[tuple[StepT, StepT, str]]
+) -> list[StepT]:
     """Returns the steps, each preceded by its causes. A cycle leaves them as they are."""
     causes: dict[StepT, list[StepT]] = {}
     for cause, effect, reason in ties:

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import chain
-from typing import TypeVar
 
 import numpy as np
 
@@ -26,8 +25,6 @@ from tracekit.checks.isolation.relations import (
 )
 from tracekit.checks.isolation.tables import Ints
 from tracekit.checks.isolation.transactions import F, MicroOps, Transactions
-
-Readers = TypeVar("Readers", MicroOps, Reads)
 
 
 def infer(
@@ -113,7 +110,7 @@ def _lookup_last(txns: Transactions, writes: MicroOps, reads: MicroOps) -> Ints:
     return len(writes) - 1 - from_end
 
 
-def alternatives(
+def alternatives[Readers: (MicroOps, Reads)](
     reads: Readers, one_of: Mapping[tuple[int, int], list[int]]
 ) -> tuple[Int64, Readers]:
     """Repeats each read once for every value that would explain it.

@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
-from typing import TypeVar
 
 import numpy as np
 import pyarrow as pa
@@ -34,8 +33,6 @@ from tracekit.trace.run import LEADERS_SERVE
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
-
-T = TypeVar("T")
 
 MAX_CELLS = 4_000_000
 """The most rows times processes of a batch. Vector clocks and quorums have a cell for every process
@@ -115,7 +112,7 @@ class Batches:
         self.groups = execution.derive(groups_of) if groups is None else groups
         self._batches = sorted(_first_batches(execution, self.groups)) if self.groups else []
 
-    def map(self, function: Callable[[Batch], T]) -> list[tuple[Batch, T]]:
+    def map[T](self, function: Callable[[Batch], T]) -> list[tuple[Batch, T]]:
         """Calls a function on each batch, in the order of their first groups.
 
         Where it raises `SectionsDiffer`, the batch is split for good, and the function is called on

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields
 from functools import cached_property
-from typing import Any, Generic, Self, TypeVar, overload
+from typing import Any, Self, overload
 
 import numpy as np
 
@@ -106,11 +106,8 @@ class Facts:
         return which, order[at]
 
 
-FactsT = TypeVar("FactsT", bound=Facts)
-
-
 @immutable
-class Groups(Sequence[FactsT], Generic[FactsT]):
+class Groups[FactsT: Facts](Sequence[FactsT]):
     """Facts grouped by some of their columns.
 
     Attributes
@@ -165,7 +162,7 @@ class Groups(Sequence[FactsT], Generic[FactsT]):
         return Groups(facts, concat(0, np.cumsum(np.diff(self.bounds)[chosen])))
 
 
-def first_difference(facts: FactsT, *names: str) -> tuple[str, FactsT]:
+def first_difference[FactsT: Facts](facts: FactsT, *names: str) -> tuple[str, FactsT]:
     """Finds the first of these columns in which known values differ.
 
     Returns its name and two facts that differ.

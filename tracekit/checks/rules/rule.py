@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field, replace
 from functools import wraps
 from itertools import groupby
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import numpy as np
 
@@ -49,10 +49,6 @@ class View(Protocol):
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Why the values of these fields cannot be used."""
-
-
-ViewT = TypeVar("ViewT", bound=View)
-FactsT = TypeVar("FactsT", bound=Facts)
 
 
 @immutable_value
@@ -151,7 +147,7 @@ def never(
     return every(cases, unless(explained, np.full(len(cases), NO)), describe, why, **more)
 
 
-def one(
+def one[FactsT: Facts](
     *values: str,
     per: Sequence[str],
     of: FactsT,
@@ -254,7 +250,7 @@ def together(view: View, unit: str, *findings: Finding, **more: Any) -> Finding:
     )
 
 
-def rule(
+def rule[ViewT: View](
     view: Callable[[Execution], ViewT],
     name: str,
     unit: str,

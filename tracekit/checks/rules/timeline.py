@@ -48,7 +48,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects
 from tracekit.checks.rules import witness
 from tracekit.checks.rules.assumed_whole import AssumedWhole
-from tracekit.checks.rules.facts import FactsT
+from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.gaps import DeclaredWhole, Gaps, Logging, logging_of, whole_run
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution, transient
@@ -561,7 +561,7 @@ class Timeline:
         """What the event did, in a few words."""
         return self.execution.text(int(self.rows[at]))
 
-    def in_file_order(self, facts: FactsT) -> FactsT:
+    def in_file_order[FactsT: Facts](self, facts: FactsT) -> FactsT:
         """Sorts facts by the trace's rows, which is usually the order in which they happened."""
         return facts[order_by(self.rows[facts.at])]
 

@@ -7,18 +7,16 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
-from typing import TypeVar
 
 from tracekit.base.memory import MINIMUM, allowed, set_limit
 from tracekit.base.workers import Workers, available_workers
 from tracekit.trace.provenance.guesses import Guess
 
-R = TypeVar("R")
 Watcher = Callable[[str, int, int], None]
 _WATCHER: ContextVar[Watcher | None] = ContextVar("task watcher", default=None)
 
 
-def share(task: Callable[[int], R], total: int, *, in_parallel: bool) -> Workers[R]:
+def share[R](task: Callable[[int], R], total: int, *, in_parallel: bool) -> Workers[R]:
     """Returns the workers for some tasks.
 
     Each may use an equal share of the memory, and so may this process.

@@ -38,7 +38,7 @@ import ast
 import warnings
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import NoReturn, TypeVar
+from typing import NoReturn
 
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
@@ -61,7 +61,6 @@ UP = "up"
 MAX_NUMBER = 2**53
 """The factors and constants of a total must be smaller than this."""
 Value = str | int | float | bool | None
-T = TypeVar("T")
 
 
 @immutable_value
@@ -213,7 +212,7 @@ def fields_of(expression: Expression) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))
 
 
-def _read(text: str, rule: Callable[[_Reader, ast.expr], T]) -> T:
+def _read[T](text: str, rule: Callable[[_Reader, ast.expr], T]) -> T:
     """Parses the text with one rule of the grammar."""
     if len(text) > MAX_LENGTH:
         raise_error(text, MAX_LENGTH, f"the expression is longer than {MAX_LENGTH:,} characters")

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import TypeVar
 
 from tracekit.analysis.progress.lines.logs import is_of_real_servers
 from tracekit.analysis.result import RunResult, TraceSummary
@@ -25,8 +24,6 @@ from tracekit.report.html.axis import Numbering
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import DRAFTED, TemplateUse
 from tracekit.trace.trace import SkipKind, Trace, having, skip_kind
-
-Story = TypeVar("Story", Stall, Outage)
 
 CHOICES = ("used", "all", "none")
 WITHHELD = "(left out; --report-lines all shows it)"
@@ -57,7 +54,7 @@ def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -
     return is_guessed
 
 
-def withhold_quotes(story: Story, trace: Trace, choice: str) -> Story:
+def withhold_quotes[Story: (Stall, Outage)](story: Story, trace: Trace, choice: str) -> Story:
     """Removes the text of the quotes that the page may not have. Places and counts stay.
 
     By default, a line that gave no event is left out of a mere remark, unless it is a known

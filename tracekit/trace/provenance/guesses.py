@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import Field, field, replace
 from functools import partial
-from typing import Any, ClassVar, Protocol, Self, TypeVar
+from typing import Any, ClassVar, Protocol, Self
 
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Code, Statement
@@ -44,9 +44,6 @@ class HasGuesses(Protocol):
         """What its reader has assumed."""
 
 
-TraceT = TypeVar("TraceT", bound=HasGuesses)
-
-
 @immutable
 class Alternative:
     """Another reading of the input. It is plausible only if something in the input points to it.
@@ -76,7 +73,7 @@ class Alternative:
         """Whether the checks can be run under this reading."""
         return self.reread is not None or bool(self.options)
 
-    def then(self, change: Callable[[TraceT], TraceT]) -> Alternative:
+    def then[TraceT: HasGuesses](self, change: Callable[[TraceT], TraceT]) -> Alternative:
         """The same reading of a trace that is changed after it was read."""
         reread = self.reread
         if reread is None:
@@ -184,7 +181,9 @@ def with_evidence(statements: Iterable[str], reword: Callable[[str], str]) -> tu
     return tuple(one.with_evidence(reword) if isinstance(one, Guess) else one for one in statements)
 
 
-def in_every_reading(change: Callable[[TraceT], TraceT], trace: TraceT) -> TraceT:
+def in_every_reading[TraceT: HasGuesses](
+    change: Callable[[TraceT], TraceT], trace: TraceT
+) -> TraceT:
     """Changes a trace, and arranges the same change for each of its other readings."""
     changed = change(trace)
     if not any(guess.alternatives for guess in guesses_among(trace.inferred)):
@@ -198,11 +197,13 @@ def in_every_reading(change: Callable[[TraceT], TraceT], trace: TraceT) -> Trace
     return replace(changed, inferred=inferred)
 
 
-def _read_and_change(reread: Callable[[], TraceT], change: Callable[[TraceT], TraceT]) -> TraceT:
+def _read_and_change[TraceT: HasGuesses](
+    reread: Callable[[], TraceT], change: Callable[[TraceT], TraceT]
+) -> TraceT:
     return in_every_reading(change, reread())
 
 
-def joint_guesses(
+def joint_guesses[TraceT: HasGuesses](
     logs: Sequence[TraceT], join: Callable[[Sequence[TraceT]], TraceT]
 ) -> dict[str, Guess]:
     """The guesses of several logs as guesses about their run, by sentence.

@@ -5,15 +5,11 @@ A reader skips a record that raises `MALFORMED`.
 
 from __future__ import annotations
 
-from typing import TypeVar
-
-T = TypeVar("T")
-
 MALFORMED = (AttributeError, LookupError, TypeError, ValueError)
 """The exceptions raised by a record that is not JSON or has an unexpected shape."""
 
 
-def typed(value: object, kind: type[T]) -> T:
+def typed[T](value: object, kind: type[T]) -> T:
     """Returns the value, or raises TypeError if it has another type.
 
     A bool does not count as an int.

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TypeVar
 
 import numpy as np
 import pyarrow as pa
@@ -22,15 +21,13 @@ from tracekit.kernels.engine import Kernels, has_started_llvm, kernels
 from tracekit.kernels.text.captures import MATCH, UNDECIDED
 from tracekit.trace.columns import numbers_of
 
-R = TypeVar("R")
-
 SLICE = 1 << 16
 """Rows that one thread handles at once."""
 KERNEL_FROM = 1 << 20
 """With fewer bytes, RE2 is done before the kernel is loaded."""
 
 
-def by_slices(function: Callable[[pa.Array], R], texts: pa.Array) -> list[R]:
+def by_slices[R](function: Callable[[pa.Array], R], texts: pa.Array) -> list[R]:
     """Applies a function to slices of a column in parallel. There is at least one slice."""
     return parallel_map(
         function, [texts.slice(start, SLICE) for start in range(0, len(texts) or 1, SLICE)]

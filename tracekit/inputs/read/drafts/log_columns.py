@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from functools import cached_property
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -41,8 +41,6 @@ from tracekit.inputs.read.mappings.reader import count_values
 from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.inputs.read.tables.table import LogTable
 
-PathT = TypeVar("PathT", bound=str | None)
-Other = TypeVar("Other")
 Source = dict[str, Any]
 """Where a column of the trace comes from, as a mapping says it."""
 Strings = Sequence[str | None]
@@ -95,7 +93,7 @@ class OpenQuestion(NamedTuple):
     question: str | list[dict[str, Any]]
 
 
-def best_of(candidates: Iterable[tuple[Tables, Other]]) -> tuple[Tables, Other] | None:
+def best_of[Other](candidates: Iterable[tuple[Tables, Other]]) -> tuple[Tables, Other] | None:
     """Returns the first tables that a check can use, or else the first of all.
 
     Partial ones give way to their like.
@@ -287,7 +285,7 @@ class LogColumns:
                 ]
         return {path: texts for path, texts in refusals.items() if texts} or None
 
-    def take(self, path: PathT) -> PathT:
+    def take[PathT: str | None](self, path: PathT) -> PathT:
         """Marks a column as having a meaning, and returns it."""
         if path:
             self.used.add(str(path))

@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator, Sized
 from contextlib import closing
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import numpy as np
 import orjson
@@ -45,11 +45,9 @@ OTHER_SIGNALS = (
 STRINGS = re.compile(rb'"(?:[^"\\]|\\.)*"?', re.DOTALL)
 CLOSING = {b"{": b"}", b"[": b"]"}
 
-T = TypeVar("T", bound=Sized)
-
 
 @immutable
-class Batch(Generic[T]):
+class Batch[T: Sized]:
     """Consecutive records.
 
     Attributes
@@ -97,7 +95,7 @@ def read_records(
     )
 
 
-def read_batches(
+def read_batches[T: Sized](
     path: Path,
     key: str,
     document: Callable[[Any, int], object],
@@ -251,7 +249,7 @@ class _Reader:
         if self.around.strip():
             self._close(torn=True)
 
-    def parse_waiting(
+    def parse_waiting[T: Sized](
         self, parse: Callable[[bytes], T | None], batch: int, last: bool = False
     ) -> Iterator[Batch[T]]:
         """Parses the waiting runs in full batches. With `last`, also parses the remainder."""
@@ -265,7 +263,7 @@ class _Reader:
                 size = 0
         self.waiting = self.waiting[first:]
 
-    def _parse_runs(
+    def _parse_runs[T: Sized](
         self, runs: list[tuple[bytes, int, NDArray[np.int64]]], parse: Callable[[bytes], T | None]
     ) -> Batch[T]:
         """Parses the records of some runs, and skips the invalid ones."""
