@@ -60,8 +60,8 @@ def lowest_costs(run_now: Callable[[], Cost], run_before: Callable[[], Cost]) ->
     for pairs in range(1, MAX_PAIRS):
         if pairs >= MIN_PAIRS and not is_worse(now, before):
             break
-        now = Cost(*map(min, now, run_now()))
-        before = Cost(*map(min, before, run_before()))
+        now = Cost(*map(min, now, run_now(), strict=True))
+        before = Cost(*map(min, before, run_before(), strict=True))
     return now, before
 
 

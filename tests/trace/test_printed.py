@@ -71,7 +71,7 @@ def gossip(chance, names):
         sends = [row for row in rows if row["kind"] == "send" and row["process"] != name]
         kind = chance.choice(["send", "internal", *["receive"] * bool(sends)])
         heard = chance.choice(sends)["vclock"] if kind == "receive" else clocks[name]
-        clocks[name] = list(map(max, clocks[name], heard))
+        clocks[name] = list(map(max, clocks[name], heard, strict=True))
         clocks[name][names.index(name)] += 1
         rows.append({"process": name, "seq": len(rows), "kind": kind, "vclock": clocks[name]})
     return rows

@@ -185,7 +185,7 @@ def shorten_apart(texts: Sequence[str], width: int) -> list[str]:
     shared = dict.fromkeys(texts, 0)
     for pair in pairwise(sorted(shared)):
         if max(map(len, pair)) > width:
-            is_same = map(operator.eq, *pair)
+            is_same = map(operator.eq, *pair, strict=False)
             length = sum(takewhile(bool, is_same))
             shared.update({text: max(shared[text], length) for text in pair})
 

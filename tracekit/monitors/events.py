@@ -335,5 +335,6 @@ def partition(events: Sequence[Event], per: str | Sequence[str]) -> dict[str, li
     for event in events:
         parts.setdefault(tuple(event[field] for field in fields), []).append(event)
     return {
-        ", ".join(map("{} {!r}".format, fields, values)): part for values, part in parts.items()
+        ", ".join(map("{} {!r}".format, fields, values, strict=True)): part
+        for values, part in parts.items()
     }

@@ -110,7 +110,7 @@ class Divergence:
 
         first_run = self.runs[0]
         last_common = _event(first_run, _row(first_run, process, number - 1))
-        following = tuple(map(_event, self.runs, rows))
+        following = tuple(map(_event, self.runs, rows, strict=True))
         return Fork(
             process,
             number,

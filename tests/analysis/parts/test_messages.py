@@ -45,7 +45,7 @@ def stamped(lines, still=lambda number, line: False):
     for number, line in enumerate(lines):
         name, kind = line.split()[:2]
         id = line.partition("message=")[2].partition(" ")[0]
-        clock = list(map(max, now[name], sent[id] if kind == "receive" else now[name]))
+        clock = list(map(max, now[name], sent[id] if kind == "receive" else now[name], strict=True))
         for component in () if still(number, line) else (names.index(name), -1):
             clock[component] += 1
         now[name] = clock

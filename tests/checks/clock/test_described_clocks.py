@@ -42,7 +42,7 @@ def simulate(seed, actions, names=NAMES, steps=40, hub=None):
             sent = random.choice(offered)
             flying.remove(sent)
             lamport[name] = max(lamport[name], sent["lamport"])
-            vector[name] = list(map(max, vector[name], sent["vclock"]))
+            vector[name] = list(map(max, vector[name], sent["vclock"], strict=True))
             row |= {"got": sent["step"], "stamp": sent["vclock"]}
         lamport[name] += 1
         vector[name][names.index(name)] += 1

@@ -30,7 +30,7 @@ def stamped(*lines, names="abc"):
         name, kind = line.split()[:2]
         message = line.partition("message=")[2].partition(" ")[0]
         own = [0] * (len(names) + 1) if line.endswith("^") else now[name]
-        clock = list(map(max, own, sent[message] if kind == "receive" else own))
+        clock = list(map(max, own, sent[message] if kind == "receive" else own, strict=True))
         for component in () if line.endswith("!") else (names.index(name), -1):
             clock[component] += 1
         now[name] = clock

@@ -98,7 +98,7 @@ def stamped(bank: Bank) -> list[Row]:
         process = row["process"]
         clock = now[row["process"]]
         if row["kind"] != "internal":
-            clock = list(map(max, clock, carried.get(row["message"], clock)))
+            clock = list(map(max, clock, carried.get(row["message"], clock), strict=True))
             clock[bank.names.index(process)] += 1
             carried[row["message"]] = now[process] = clock
         rows.append({**row, "vclock": clock})

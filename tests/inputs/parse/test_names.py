@@ -77,7 +77,7 @@ def test_no_word_that_a_reader_asks_for_is_a_name(modules):
 def test_a_message_means_the_same_without_its_names(seed):
     texts = draw_messages(seed, 3000)
     nameless = without_names(pa.array(texts)).texts().to_pylist()
-    assert sum(map(str.__ne__, texts, nameless)) > 500
+    assert sum(map(str.__ne__, texts, nameless, strict=True)) > 500
 
     readers = {read for one in SUBJECTS for read in (one.read, one.read_label) if read}
     for pair in zip(texts, nameless, strict=True):
@@ -128,7 +128,7 @@ def test_a_violation_is_found_among_thousands_of_names(tmp_path, position, event
     texts[position:position] = events
     log = tmp_path / "app.log"
     stamps = (f"2026-04-02T00:{k // 600:02}:{k % 600 / 10:06.3f}Z" for k in range(len(texts)))
-    log.write_text("".join(map("{} INFO {}\n".format, stamps, texts)))
+    log.write_text("".join(map("{} INFO {}\n".format, stamps, texts, strict=True)))
     assert [one.check for one in tracekit.analyze(log).checks if one.violations][:1] == [check]
 
 

@@ -188,7 +188,9 @@ def from_tables(tables: list[pa.Table], like: Trace) -> Trace:
     def numbers(name: str, kind: type[Any]) -> Any:
         return np.concatenate([np.empty(0, kind), *map(numbers_of, arrays.pop(name))])
 
-    process, seq, kind, row = map(numbers, OWN_COLUMNS, (np.int32, np.int64, np.int8, np.int64))
+    process, seq, kind, row = map(
+        numbers, OWN_COLUMNS, (np.int32, np.int64, np.int8, np.int64), strict=True
+    )
     order = None if (row[1:] > row[:-1]).all() else np.argsort(row, kind="stable")
     columns = {}
     for name in list(arrays):

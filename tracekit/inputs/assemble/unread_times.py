@@ -263,7 +263,7 @@ def _is_field(log: Trace, written: Values) -> bool:
     rows, texts = _take_first(written)
     for name in log.columns.keys() - PLACES:
         values = (str(log.columns[name].at(row)).strip('"') for row in rows.tolist())
-        if 2 * sum(map(str.__eq__, values, texts)) >= max(len(rows), 1):
+        if 2 * sum(map(str.__eq__, values, texts, strict=True)) >= max(len(rows), 1):
             return True
     return False
 

@@ -38,7 +38,7 @@ class MachineCode:
             raise MemoryError
         if failure == Failure.OUT_OF_RANGE:
             raise IndexError(f"an index is out of range in the kernel {self._name}")
-        results = tuple(map(operator.call, self._result_types, outputs))
+        results = tuple(map(operator.call, self._result_types, outputs, strict=True))
         return results if len(results) > 1 else next(iter(results), None)
 
     def _inputs(self, arguments: tuple[Any, ...]) -> Any:

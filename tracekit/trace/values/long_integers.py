@@ -73,7 +73,7 @@ def exact_values(trace: Trace, name: str, rows: Int64) -> list[Any]:
     """Returns the values in some rows of a field that has digits. An absent value is None."""
     rounded = trace.columns[name].take(rows).to_arrow().to_pylist()
     digits = trace.columns[name + DIGITS].take(rows).to_arrow().to_pylist()
-    return list(map(_restore, rounded, digits))
+    return list(map(_restore, rounded, digits, strict=True))
 
 
 def as_spelled(number: float) -> int | float:

@@ -27,7 +27,7 @@ class Network:
         was = self.lamport[p]
         if merge:
             self.lamport[p] = max(self.lamport[p], merge.lamport)
-            self.vector[p] = list(map(max, self.vector[p], merge.vector))
+            self.vector[p] = list(map(max, self.vector[p], merge.vector, strict=True))
         self.lamport[p] += 1
         self.vector[p][p] += 1
         ms = 7 * len(self.events) + self.random.randrange(5)

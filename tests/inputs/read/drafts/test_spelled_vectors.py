@@ -38,7 +38,7 @@ def exchange_messages():
         words = f"sent message m{number} to n{receiver + 1}"
         yield sender + 1, words, list(vectors[sender]), times[sender]
 
-        vectors[receiver] = list(map(max, vectors[sender], vectors[receiver]))
+        vectors[receiver] = list(map(max, vectors[sender], vectors[receiver], strict=True))
         vectors[receiver][receiver] += 1
         times[receiver] = max(times[sender], times[receiver]) + 1
         words = f"received message m{number} from n{sender + 1}"

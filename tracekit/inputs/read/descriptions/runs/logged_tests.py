@@ -143,7 +143,7 @@ class LoggedTests:
         is_unclear = owners.is_mixed | self._find_late(events, rows, parts, owners.is_parallel)
 
         firsts = np.flatnonzero(np.diff(runs[rows], prepend=-1))
-        for own in map(slice, firsts, concat(firsts[1:], len(rows))):
+        for own in map(slice, firsts, concat(firsts[1:], len(rows)), strict=False):
             if is_unclear[own].any() or (parts[own] != parts[own.start]).any():
                 several = self._describe(rows[own], parts[own], parents[own], is_unclear[own])
                 self._several[int(runs[rows[own.start]])] = several

@@ -259,7 +259,7 @@ def _describe_logs(steps: Steps) -> tuple[Columns, Columns]:
     identities = (np.fromiter(map(id, logs), np.int64) for logs in (olds, news))
     examples, codes = find_distinct_rows(*identities)
     logs = news[examples]
-    changes = list(map(_describe_log_change, olds[examples], logs))
+    changes = list(map(_describe_log_change, olds[examples], logs, strict=True))
 
     def spread(values: Iterable[Any]) -> NDArray[Any]:
         return np.fromiter(values, object)[codes]

@@ -169,7 +169,7 @@ def parse_lines(numbers: Int64, texts: pa.Array) -> tuple[list[Line], NDArray[An
     seconds = _parse_counts(fields, "seconds", events == "held")
     sizes = fields.parse(_parse_size, "server", "servers", "voters", where=is_start)
     columns["amount"] = indexes + seconds + sizes  # A line has at most one of them.
-    return list(map(Line, *(columns[name] for name in Line._fields))), fields.errors
+    return list(map(Line, *(columns[name] for name in Line._fields), strict=True)), fields.errors
 
 
 def _parse_states(fields: Fields, has_state: Bool) -> NDArray[Any]:
@@ -184,7 +184,7 @@ def _parse_states(fields: Fields, has_state: Bool) -> NDArray[Any]:
         "saved": fields.get("saved"),
         "configuration": parse(_parse_configuration, "voters", "outgoing"),
     }
-    stated = map(State, *(columns[name][has_state] for name in State._fields))
+    stated = map(State, *(columns[name][has_state] for name in State._fields), strict=True)
     states = np.full(len(has_state), None)
     states[has_state] = np.fromiter(stated, object)
     return states

@@ -78,7 +78,7 @@ def read(path: Path) -> list[Trace]:
     rows = [
         {"name": "zab.snapshot", "zab.zxid": zxid, "source": file.name} for zxid, file in snapshots
     ]
-    tables = [pa.Table.from_pylist(rows), *map(_transactions, logs, skipped)]
+    tables = [pa.Table.from_pylist(rows), *map(_transactions, logs, skipped, strict=True)]
     table = pa.concat_tables(tables, promote_options="default")
     columns = {name: from_arrow(table[name]) for name in table.column_names}
     process = _server([logs[0], *(file for _, file in snapshots[:1])])

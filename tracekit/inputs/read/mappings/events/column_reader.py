@@ -127,7 +127,7 @@ class ColumnReader:
         presence = self._find_presence(source, values)
         applies = presence.applies
         if earlier := self.presence.get(source.target):
-            presence = Presence(*map(np.logical_or, presence, earlier))
+            presence = Presence(*map(np.logical_or, presence, earlier, strict=True))
         self.presence[source.target] = presence
 
         if source.pattern is not None:
