@@ -213,7 +213,7 @@ def test_without_llvm_results_are_the_same() -> None:
     ("orjson", "3.9.14", "linux"),  # Deep JSON overflows its stack.
     ("duckdb", "1.4.0", "linux"),  # It fails on damaged logs.
     ("numpy", "1.26.4", "win32"),  # Its default integer has 32 bits.
-    ("psycopg", "3.1.3", "linux"),  # It has no wheel for Python 3.11.
+    ("psycopg", "3.1.3", "linux"),  # It has no wheel for Python 3.15.
 ])  # fmt: skip
 def test_versions_that_do_not_work_are_excluded(name: str, version: str, system: str) -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]

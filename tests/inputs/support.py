@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 from pathlib import Path
 
 import click
@@ -35,13 +34,7 @@ claims = ["raft.election-safety"]
 
 def run(line: str, given: str | bytes = "", *, whole: bool = False) -> tuple[int, str]:
     """The exit code, and the output with single spaces. whole: standard output as it is."""
-    # Before click 8.2, standard output includes standard error unless this says otherwise.
-    options = (
-        {"mix_stderr": not whole} if "mix_stderr" in inspect.signature(CliRunner).parameters else {}
-    )
-    result = CliRunner(**options).invoke(
-        click.command()(lambda: main(line.split())), [], input=given
-    )
+    result = CliRunner().invoke(click.command()(lambda: main(line.split())), [], input=given)
     return result.exit_code, result.stdout if whole else " ".join(result.output.split())
 
 

@@ -50,9 +50,7 @@ def routes(name, path):
     yield "read again", pd.read_parquet(path)
     yield "own file", saved(pd.read_parquet(find_sample(name)), path)
     yield "Arrow", saved(pq.read_table(find_sample(name)).take(order), path)
-    table = pa.Table.from_pandas(frame[::-1])
-    if "attributes" in table.schema.pandas_metadata:  # Older versions of pyarrow drop them.
-        yield "from_pandas", table
+    yield "from_pandas", pa.Table.from_pandas(frame[::-1])
 
 
 def filters(frame):

@@ -56,7 +56,7 @@ def style(text: str, role: str) -> str:
     return click.style(text, bold=True) if role == "name" else text
 
 
-class Seconds(click.ParamType):  # type: ignore[type-arg]  # older releases of click take no type argument
+class Seconds(click.ParamType[float]):
     """A duration: ``60s``, ``10m``, ``5ms``."""
 
     name = "duration"
@@ -72,7 +72,7 @@ class Seconds(click.ParamType):  # type: ignore[type-arg]  # older releases of c
             self.fail(str(error), param, ctx)
 
 
-class Bytes(click.ParamType):  # type: ignore[type-arg]
+class Bytes(click.ParamType[int]):
     """An amount of memory: ``2GB``, ``500MB``."""
 
     name = "size"

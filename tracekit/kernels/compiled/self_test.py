@@ -17,7 +17,7 @@ from tracekit.kernels.compiled import cache, compiler, machine_code
 from tracekit.kernels.compiled.signatures import signature
 
 TESTED_PLATFORMS = {"x86_64-unknown-linux-gnu"}
-TESTED_VERSIONS = ("0.45.", "0.50.")
+TESTED_VERSIONS = ("0.50.",)
 TIMEOUT_S = 120
 TABLE = np.array([3, -4, 5, 1 << 40])
 

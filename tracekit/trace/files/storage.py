@@ -10,15 +10,10 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
 from tracekit.base.globs import find_matches
 from tracekit.errors import TracekitError
-
-if TYPE_CHECKING:
-    _SystemPath = Path
-else:
-    _SystemPath = type(Path())  # Path itself can be subclassed only from Python 3.12 on
 
 S3 = "s3://"
 SCHEMES = (S3, "s3a://", "s3n://")
@@ -105,7 +100,7 @@ def _reaching(location: str) -> Iterator[None]:
         ) from None
 
 
-class VirtualPath(_SystemPath):
+class VirtualPath(Path):
     """A path that need not be on a disk. A subclass says how to open and list it."""
 
     def __str__(self) -> str:

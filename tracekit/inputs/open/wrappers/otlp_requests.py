@@ -179,7 +179,7 @@ def _protobuf_batch(data: bytes) -> Batch | None:
             level=record.severity_text,
             severity=record.severity_number,
             body=protobuf_value(record.body),
-            event=getattr(record, "event_name", ""),  # Older versions of the package lack it.
+            event=record.event_name,
             attributes=protobuf_attributes(record),
             trace=record.trace_id.hex(),
             span=record.span_id.hex(),

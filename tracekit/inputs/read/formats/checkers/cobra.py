@@ -43,11 +43,7 @@ def _intact_prefix(data: bytes) -> tuple[int, int]:
     """
 
     def end(time: int) -> int:
-        # Before Python 3.11.5, *+ keeps what a failed repetition consumed, unless a last branch
-        # such as (?!) resets it.
-        match = re.match(
-            rb"(?s)(?:S(.{8}).{%d}(?:W.{24}|R.{32}|(?!))*+C\1.{%d}|(?!))*+" % (time, time), data
-        )
+        match = re.match(rb"(?s)(?:S(.{8}).{%d}(?:W.{24}|R.{32})*+C\1.{%d})*+" % (time, time), data)
         return match.end() if match else 0
 
     return max((end(time), time) for time in (0, 8))
