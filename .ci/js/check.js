@@ -8,16 +8,11 @@ import { fileURLToPath } from "node:url";
 import js from "@eslint/js";
 import { ESLint } from "eslint";
 import globals from "globals";
-import ts from "typescript";
+import { API, formatDiagnostics } from "typescript/sync";
 
 const HERE = fileURLToPath(new URL(".", import.meta.url));
 const ROOT = join(HERE, "../..");
 const STATIC = join(ROOT, "tracekit/report/html/static");
-
-function readProject() {
-  const settings = JSON.parse(readFileSync(join(HERE, "tsconfig.json"), "utf8"));
-  return ts.parseJsonConfigFileContent(settings, ts.sys, HERE);
-}
 
 function readExemptFiles() {
   const lines = readFileSync(join(HERE, "exempt.txt"), "utf8").split("\n");
@@ -31,13 +26,16 @@ function findStaleEntries(exempt, scripts) {
   return removed.map((file) => `${file} does not exist. Remove it from .ci/js/exempt.txt.\n`).join("");
 }
 
-function findTypeErrors(files, project) {
-  const program = ts.createProgram(files, project.options);
-  const errors = [...project.errors];
-  for (const file of files) {
-    errors.push(...ts.getPreEmitDiagnostics(program, program.getSourceFile(file)));
-  }
-  return ts.formatDiagnostics(errors, {
+function findTypeErrors(compiler, files, project) {
+  const program = compiler.createProgram(files, project.options);
+  const errors = [
+    ...project.errors,
+    ...program.getProgramDiagnostics(),
+    ...program.getGlobalDiagnostics(),
+    ...files.flatMap((file) => program.getSyntacticDiagnostics(file)),
+    ...files.flatMap((file) => program.getSemanticDiagnostics(file)),
+  ];
+  return formatDiagnostics(errors, {
     getCanonicalFileName: (name) => name,
     getCurrentDirectory: () => ROOT,
     getNewLine: () => "\n",
@@ -61,12 +59,14 @@ async function findLintErrors(files) {
   return formatter.format(results);
 }
 
-const project = readProject();
+const compiler = new API({ cwd: ROOT });
+const project = compiler.parseConfigFile(join(HERE, "tsconfig.json"));
 const exempt = readExemptFiles();
 const files = project.fileNames.filter((file) => !exempt.includes(file));
 
 const staleEntries = findStaleEntries(exempt, project.fileNames);
-const typeErrors = findTypeErrors(files, project);
+const typeErrors = findTypeErrors(compiler, files, project);
+compiler.close();
 const lintErrors = await findLintErrors(files);
 
 const problems = staleEntries + typeErrors + lintErrors;
