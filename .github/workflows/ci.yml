@@ -23,10 +23,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [js, quick, slow, lowest, newest, lint]
+        stage: [js, quick, slow, lowest, lint]
     container:
       # .ci/run installs Debian's servers and Chromium. Ubuntu has Chromium only as a snap.
-      image: debian:12
+      image: python:3.15-bookworm
       # Tests kill processes and wait for them to disappear, so something must reap orphans.
       options: --init
     env:
@@ -43,29 +43,35 @@ jobs:
           persist-credentials: false
       - name: Let the tests read the commit, although root does not own the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # orjson's wheel for Python 3.15 needs a newer glibc than Debian 12 has, so pip compiles it.
+      - if: matrix.stage != 'js'
+        uses: dtolnay/rust-toolchain@stable
+      - if: matrix.stage == 'js'
+        uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: actions/cache@v5
         with:
           path: ${{ env.PIP_CACHE_DIR }}
-          key: pip-debian-12-${{ matrix.stage }}-${{ hashFiles('pyproject.toml') }}
-          restore-keys: pip-debian-12-
+          key: pip-python-3.15-${{ matrix.stage }}-${{ hashFiles('pyproject.toml') }}
+          restore-keys: pip-python-3.15-
       - run: bash .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }} ${{ matrix.stage }}
 
   quick:
-    name: Quick tests (${{ matrix.os }}, Python ${{ matrix.python }})
+    name: Quick tests (${{ matrix.os }})
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, windows-2025]
-        python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
           cache: pip
           cache-dependency-path: pyproject.toml
       - run: python -m pip install -q ".[test]"

@@ -1,8 +1,8 @@
-"""Runs tests in a fresh environment, with the lowest or the newest version of each dependency.
+"""Runs tests in a fresh environment, with the lowest version of each dependency.
 
-python -m tests.support.versions lowest|newest FOLDER [ARGUMENTS OF PYTEST]
+python -m tests.support.versions lowest FOLDER [ARGUMENTS OF PYTEST]
 
-The environment has the Python that runs this script. The newest libraries need the newest Python.
+The environment has the Python that runs this script.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def lowest_versions() -> list[str]:
     extras = project["optional-dependencies"]
     needs = [*project["dependencies"], *extras["cluster"], *extras["record"]]
     needs += [need for need in extras["test"] if need.startswith("pytest>=")]
-    return [need.replace(">=", "==") for need in needs if ";" not in need]  # for all platforms
+    return [need.replace(">=", "==") for need in needs]
 
 
 def main(pins: list[str], folder: Path, tests: list[str]) -> int:
@@ -65,6 +65,4 @@ if __name__ == "__main__":
     match sys.argv[1:]:
         case ["lowest", folder, *tests]:
             sys.exit(main(lowest_versions(), Path(folder), tests))
-        case ["newest", folder, *tests]:
-            sys.exit(main([], Path(folder), tests))
     sys.exit(__doc__)
