@@ -38,7 +38,8 @@ class Uses(NamedTuple):
         if self.f is None or self.f.texts is None:
             return np.zeros(len(self.key), np.bool_)
         is_named = matching(self.f.texts, f"(?i)^:?(?:{names})$")
-        return concat(is_named, False).take(self.f.array)
+        is_chosen: Bool = concat(is_named, False).take(self.f.array)
+        return is_chosen
 
 
 def uses_by_column(trace: Trace, steps: ListColumn | None) -> dict[str, Uses]:

@@ -489,13 +489,15 @@ class HappensBefore:
         fault = self.trace.kind[rows] == Kind.FAULT
         receive = self.last_receive[rows]
         if not len(self.receives) or not rows.size:
-            return np.where(fault, 0, self.program.index[rows] + 1)
+            own_clock: NDArray[np.int64] = np.where(fault, 0, self.program.index[rows] + 1)
+            return own_clock
         at = np.maximum(receive, 0)
         at_receive = self.clocks[at].astype(np.int64)
         steps_since = self.program.index[rows] - self.program.index[self.receives[at]]
         clock = np.where(receive < 0, self.program.index[rows] + 1, at_receive + steps_since)
         follows_cycle = (receive >= 0) & (at_receive == 0)
-        return np.where(follows_cycle | fault, 0, clock)
+        known_clock: NDArray[np.int64] = np.where(follows_cycle | fault, 0, clock)
+        return known_clock
 
     def past(self, row: int | str) -> Rows:
         """The rows of all events that happen before one event, sorted by process and program order.

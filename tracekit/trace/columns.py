@@ -96,7 +96,8 @@ class Column:
         stored = self.stored_values
         values = stored.unwidened() if isinstance(stored, Packed) else stored
         if self.stored_valid is None:
-            return values.take(rows).astype(kind, copy=False)
+            taken: NDArray[Any] = values.take(rows).astype(kind, copy=False)
+            return taken
         # Usually few.
         numbers = np.full(len(rows), -1, kind)
         at = np.flatnonzero(self.filled.take(rows))
@@ -477,7 +478,8 @@ def _flat(array: pa.ChunkedArray) -> Column:
 def _take(values: NDArray[Any], rows: NDArray[Any] | slice) -> NDArray[Any]:
     """Does what indexing does. `take` is faster where it applies."""
     if isinstance(rows, np.ndarray) and rows.dtype == np.intp:
-        return values.take(rows)
+        taken: NDArray[Any] = values.take(rows)
+        return taken
     return values[rows]
 
 

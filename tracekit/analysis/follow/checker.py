@@ -294,7 +294,7 @@ class Checker:
 
     def _horizon_for(self, is_call: Bool, weights: Int64) -> int:
         """Scales the horizon, which counts all events, to the clients' share of the sample."""
-        share = weights[is_call].sum() / max(1, weights.sum())
+        share = weights[is_call].sum() / max(1, int(weights.sum()))
         rounded_up = MIN_CALLS * max(1, ceil(self.horizon * share / MIN_CALLS))
         return min(self.horizon, rounded_up)
 

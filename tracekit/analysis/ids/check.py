@@ -163,8 +163,8 @@ def _refuse_several_runs(stories: Stories) -> None:
     name = journal.spread(list(map(names.index, names)))
     files = [log.table.file for log in journal.logs]
     file = journal.spread(list(map(files.index, files)))
-    start = journal.spread([log.times.min() for log in journal.logs])
-    end = journal.spread([log.times.max() for log in journal.logs])
+    start = journal.spread([int(log.times.min()) for log in journal.logs])
+    end = journal.spread([int(log.times.max()) for log in journal.logs])
 
     begins_again = (stories.shapes.codes[rows] == stories.shapes.codes[firsts]) & (
         file[rows] != file[firsts]

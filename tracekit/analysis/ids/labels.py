@@ -13,7 +13,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.ids.journal import Journal
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int32
 from tracekit.english.grammar import PREPOSITION
 from tracekit.english.headers import IN_CAPITALS
 from tracekit.english.labels import LABELLED_OUTCOME, WRITER_TAGS
@@ -75,7 +75,7 @@ def label_kinds(journal: Journal) -> Values:
     """Returns the kind of each row of a table that has a column for that, and no messages."""
     labels: list[str] = []
 
-    def number_kinds(records: RecordTable) -> Int64:
+    def number_kinds(records: RecordTable) -> Int32:
         has_messages = records.is_json and not set(_MESSAGE_KEYS).isdisjoint(records.names)
         name = None if has_messages else find_kind(records)
         kinds = records.cells(name) if name and names_kind(name) else Values.absent(len(records))

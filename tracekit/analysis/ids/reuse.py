@@ -78,4 +78,4 @@ def _guess_shared(stories: Stories, later_rows: Int64, is_mixed: Bool) -> Guess:
     if is_mixed.any():
         evidence = f"more than one may have printed {place(int(is_mixed.argmax()))}"
         return guess_shared_servers(evidence, ONE_AT_A_TIME)
-    return guess_shared_servers(f"another test uses the same id at {place(later_rows.min())}")
+    return guess_shared_servers(f"another test uses the same id at {place(int(later_rows.min()))}")

@@ -101,7 +101,7 @@ def write_buckets(rows: Trace, labels: Labels, buckets: int, scratch: Scratch) -
     label: Int64 = labels.values if len(read) == len(rows) else labels.values[read]
 
     # Slots count from `LATER`, the lowest label. NumPy sorts 16-bit numbers in linear time.
-    slot_type = np.uint16 if buckets < 65_000 else np.int64
+    slot_type: type[np.integer] = np.uint16 if buckets < 65_000 else np.int64
     slot = (np.where(label < 0, label, label % buckets) - LATER).astype(slot_type)
     by_slot = rows.select(read[np.argsort(slot, kind="stable")])
     chunks = scratch.write(by_slot, bounds=np.cumsum([0, *np.bincount(slot)]))

@@ -119,7 +119,7 @@ def with_starts(execution: Execution, *, longest: bool) -> Execution:
     previous = _find_previous_calls(execution)
     if is_unknown.all():
         operations = replace(operations, invoke=operations.completion, invoked=given, problems={})
-        log_start = end.min()
+        log_start: int | np.int64 = end.min()
     else:
         previous[_may_overlap(execution) | (operations.end == NEVER)] = -1
         log_start = BEGINNING

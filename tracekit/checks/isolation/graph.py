@@ -173,7 +173,8 @@ class Graph:
         component: Any = np.empty(len(self.nodes), np.int32)
         self._run.components(*self.forward, component)
         of_tail = component[self.tail]
-        return np.where(of_tail == component[self.head], of_tail, NONE)
+        of_edge: Int64 = np.where(of_tail == component[self.head], of_tail, NONE)
+        return of_edge
 
     def cycles(self, through: Int64, counts: Bool, effort: int) -> list[Int64]:
         """For each given edge, a cycle with the fewest edges that count.

@@ -176,7 +176,8 @@ class Availability:
         """Returns the first wanted event in each range of signs, or -1."""
         wanted = concat(np.flatnonzero(is_wanted), len(is_wanted))
         sign = wanted[np.searchsorted(wanted, first)]
-        return np.where(sign < stop, concat(self.signs.at, -1)[sign], -1)
+        events: Int64 = np.where(sign < stop, concat(self.signs.at, -1)[sign], -1)
+        return events
 
     # Outages
 
@@ -330,7 +331,8 @@ class Availability:
         loss = concat(losses, -1)[np.searchsorted(losses, gaps.stop) - 1]
         last_loss = np.where(loss >= gaps.start, signs.at[loss], -1)
         is_late = self._time_of(last_loss) > self.time[latest] + DETECTION_NS
-        return np.select([ended >= 0, is_late], [ended, last_loss], latest)
+        start: Int64 = np.select([ended >= 0, is_late], [ended, last_loss], latest)
+        return start
 
     def _time_of(self, at: Int64) -> Int64:
         return np.where(at >= 0, self.time[at], -1)

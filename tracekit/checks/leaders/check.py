@@ -359,7 +359,7 @@ def _describe_vacancies(lengths: Int64, groups: Sequence[Leadership]) -> str:
     total = f"no {leader} for {bound}{duration(sum(lengths.tolist()))}"
     if len(lengths) == 1:
         return total
-    return f"{total} in {len(lengths):,} periods (longest {duration(lengths.max())})"
+    return f"{total} in {len(lengths):,} periods (longest {duration(int(lengths.max()))})"
 
 
 def _describe_failures(reasons: Counter[str | None], group: Leadership) -> str:

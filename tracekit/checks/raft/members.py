@@ -357,9 +357,10 @@ class Members:
 
     def before(self, entries: Int64) -> Int64:
         """The node of the configuration that precedes each entry in its log."""
-        return np.where(
+        nodes: Int64 = np.where(
             entries >= 0, self.latest[self.logs.nodes[np.maximum(entries, 0), PARENT]], -1
         )
+        return nodes
 
     def of(self, entries: Int64, process: Int64) -> Int64:
         """The code of the configuration in each node from `latest`; -1 if unknown.

@@ -109,7 +109,8 @@ def count_overlaps(spans: Spans, others: Spans) -> Int64:
     other_first, other_last = np.split(ends[2 * len(spans) :], 2)
     begun = np.searchsorted(np.sort(other_first), last, side="right")
     ended = np.searchsorted(np.sort(other_last), first)
-    return begun - ended
+    overlapping: Int64 = begun - ended
+    return overlapping
 
 
 def _tells_only_progress(trace: Trace) -> bool:

@@ -109,7 +109,8 @@ class Traffic:
     def _keys(self, of: Messages | Notes, position: Int64 | int) -> Int64:
         """One key for a channel and a position, which sorts by both."""
         channel = of.sender * self._processes + of.receiver
-        return channel * self._width + np.minimum(position, self._width - 1)
+        keys: Int64 = channel * self._width + np.minimum(position, self._width - 1)
+        return keys
 
     def count_before(self, messages: Messages, at: Int64, on: Notes, end: Int64) -> Int64:
         """How many of these messages are on each channel, and have their event `at` before `end`."""
@@ -127,11 +128,12 @@ class Traffic:
     def _first(self, positions: Int64, on: Notes, since: Int64) -> Int64:
         keys = concat(positions, -1)[np.searchsorted(self._sent, self._keys(on, since))]
         position = keys % self._width
-        return np.where(
+        first: Int64 = np.where(
             (keys - position == self._keys(on, 0)) & (position < self._width - 2),
             position,
             UNRECORDED,
         )
+        return first
 
     def early(self, on: Notes, sent: Int64, received: Int64) -> Pairs:
         """The messages that were sent at or after `sent`, and received before `received`."""

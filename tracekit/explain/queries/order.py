@@ -82,7 +82,8 @@ class Order:
             )
             raise self.error
         by_name: Int64 = concat(np.where(rows == SHARED, -1, rows), -1)
-        return by_name.take(numbers_of(names.indices.fill_null(-1)))
+        named_rows: Int64 = by_name.take(numbers_of(names.indices.fill_null(-1)))
+        return named_rows
 
     def _names(self, argument: pa.Array) -> pa.Array:
         if pa.types.is_struct(argument.type) and argument.type.get_field_index("event") >= 0:

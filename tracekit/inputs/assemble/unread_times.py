@@ -97,7 +97,7 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
         if start := open_table(file, max_bytes=HEAD):
             return _find_in_cells(log, file, line.array, start)
     rows = line.array - 1
-    texts = read_records(file, rows.min() + SAMPLE)
+    texts = read_records(file, int(rows.min()) + SAMPLE)
     sample = texts.take(unique(rows[rows < len(texts)])[:SAMPLE])
     if not len(sample):
         return None
@@ -146,7 +146,7 @@ def _lines_with_values(log: Trace, rows: Int64, texts: pa.Array) -> list[tuple[s
     """Returns the first lines, each with the values that checks read from its events."""
     names = [name for name in log.columns if name in DATA or find_field(name)]
     lines = []
-    first_events = np.flatnonzero(rows < min(len(texts), rows.min() + SAMPLE))
+    first_events = np.flatnonzero(rows < min(len(texts), int(rows.min()) + SAMPLE))
     for row in unique(rows[first_events]).tolist():
         values = []
         for event in first_events[rows[first_events] == row][:SAMPLE].tolist():
@@ -158,7 +158,7 @@ def _lines_with_values(log: Trace, rows: Int64, texts: pa.Array) -> list[tuple[s
 
 def _find_above(log: Trace, file: Path, rows: Int64, start: pa.Array) -> Evidence | None:
     """Some loggers write each time on a line of its own, as does indented JSON."""
-    sample = start[max(rows.min() - SAMPLE, 0) : rows.min() + SAMPLE]
+    sample = start[max(rows.min() - SAMPLE, 0) : int(rows.min()) + SAMPLE]
     expression = find_spelling(sample, anywhere)
     if expression is None or matching(sample, expression).sum() < 2:
         return None

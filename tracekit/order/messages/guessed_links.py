@@ -82,7 +82,8 @@ def _read_times(trace: Trace, program: ProgramOrder) -> Int64:
     for start, end in pairwise(program.starts.tolist()):
         rows = program.rows[start:end]
         time[rows] = np.maximum.accumulate(time[rows])
-    return time.astype(np.int64)
+    widened: Int64 = time.astype(np.int64)
+    return widened
 
 
 def _read_envelopes(messages: Messages, sends: Int64, receives: Int64) -> Envelopes:

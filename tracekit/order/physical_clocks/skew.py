@@ -63,7 +63,8 @@ class Skew:
         """``skew[first, second]`` is the bound between two processes, elementwise for arrays."""
         first, second = processes
         apart = np.minimum(np.maximum(self.own[first], self.own[second]), self.common)
-        return np.where(self.domain[first] == self.domain[second], 0, apart)
+        bound: Int64 = np.where(self.domain[first] == self.domain[second], 0, apart)
+        return bound
 
     @property
     def bounded(self) -> NDArray[np.bool_]:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, Rows, combine_codes, factorize, order_by
+from tracekit.base.arrays import Bool, Int8, Int64, Rows, combine_codes, factorize, order_by
 from tracekit.base.arrow_functions import cast
 from tracekit.report.state.model import ALL_KEYS, Keys, Series, Values
 from tracekit.trace.columns import Column, from_arrow
@@ -113,7 +113,7 @@ def _find_changes(field: str, trace: Trace, program: Rows, keys: Keys) -> Rows:
     return rows[later][column.differs(rows[earlier], rows[later])]
 
 
-def _is_lowest_so_far(choice: Int64, scope: Int64) -> Bool:
+def _is_lowest_so_far(choice: Int8, scope: Int64) -> Bool:
     order = order_by(scope)
     progress = combine_codes(scope, -choice)[order]
     is_lowest = np.empty(len(order), np.bool_)
@@ -122,7 +122,7 @@ def _is_lowest_so_far(choice: Int64, scope: Int64) -> Bool:
 
 
 def _gather_values(
-    assignments: Sequence[Assignment], choice: Int64, trace: Trace, rows: Rows
+    assignments: Sequence[Assignment], choice: Int8, trace: Trace, rows: Rows
 ) -> Values | None:
     """What the chosen assignment gives at each row, or None if none gives a value."""
     used = [

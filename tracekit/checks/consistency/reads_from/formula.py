@@ -93,7 +93,7 @@ class Formula:
 
     def imply(self, *conditions: ArrayLike, then: ArrayLike) -> None:
         """Requires a literal wherever all conditions are true. The arrays are broadcast."""
-        columns = np.broadcast_arrays(*map(np.negative, conditions), then)
+        columns = np.broadcast_arrays(*(-np.asarray(one) for one in conditions), then)
         is_needed = np.logical_and.reduce([column != TRUE for column in columns])
         charge(self.budget, STEPS_PER_CALL + is_needed.size // LITERALS_PER_STEP)
         self._grow(int(np.count_nonzero(is_needed)))

@@ -81,7 +81,8 @@ class Staleness:
         done = self.ended(self.done_by[self.replaced_by[self.stale]])
         known = (begun >= 0) & (done >= 0)
         known &= column.filled[begun] & column.filled[done]
-        return np.where(known, np.maximum(column.array[begun] - column.array[done], 0), -1)
+        ages: Int64 = np.where(known, np.maximum(column.array[begun] - column.array[done], 0), -1)
+        return ages
 
     def begun(self, entries: Int64) -> Int64:
         """The rows of the entries' invocations, or of the bounds that replace them, or -1."""

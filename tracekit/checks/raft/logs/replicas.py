@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, unique
@@ -32,7 +34,7 @@ def stored_before(logs: Logs, commits: Commits, past: Past) -> Answers:
         until = past.until(commits.at[part])
         # Before its first event, a process had the state that this event shows.
         seen = np.maximum(until - starts, recorded)
-        out = np.empty_like(seen)
+        out: Any = np.empty_like(seen)
         entry = commits.entry[part]
         index = commits.index[part]
         logs.loops.stored_by(logs.nodes, entry, index, logs.log, logs.floor, starts, seen, out)

@@ -83,7 +83,8 @@ class TrustedLogs(EntryTree):
 
         # A log that was seen to lack entries stays refuted until it changes.
         still_lacking = raft.carry_forward(lacking.astype(np.int8), lacking | self.changed) > 0
-        return np.where(still_lacking, -1, confirmation)
+        confirmed: Int64 = np.where(still_lacking, -1, confirmation)
+        return confirmed
 
     @cached_property
     def sure(self) -> Bool:

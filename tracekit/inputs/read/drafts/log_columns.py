@@ -546,7 +546,9 @@ class LogColumns:
         """Whether one of the logs, or another log of the same system, may lack a column."""
         present = self.table.column(path).present
         several = len(unique(self.log[present])) < len(unique(self.log))
-        return path in self.paths and path not in self.slots and (several or present.mean() < RARE)
+        return (
+            path in self.paths and path not in self.slots and bool(several or present.mean() < RARE)
+        )
 
     def source(self, path: str, **options: Any) -> dict[str, Any]:
         """Returns a source for a column with the given options."""

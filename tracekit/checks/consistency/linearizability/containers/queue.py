@@ -36,8 +36,8 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
         [elements.enter[:, 0], elements.enter[:, 1], elements.leave[:, 0], elements.first_seen]
     )
     sorted_by = np.empty(bounds.shape, np.int32)
-    for row, bound in zip(sorted_by, bounds, strict=True):
-        row[:] = order_by(bound)
+    for row, bound in enumerate(bounds):
+        sorted_by[row] = order_by(bound)
 
     order = np.zeros(m, np.int32)
     stuck = np.full((keys, 3), -1, np.int64)

@@ -77,7 +77,7 @@ def _goes_on(pairs: Mapping[str, tuple[Counter, Counter]]) -> bool:
     indexes_go_on = []
     for name, (before, now) in pairs.items():
         lowest = now.value.min()
-        reached = before.value.max()
+        reached = int(before.value.max())
         if name != TERM:
             indexes_go_on.append(max(reached, 2) <= lowest <= reached + 1 <= now.value.max())
         elif lowest >= reached > FIRST_TERMS:
@@ -87,7 +87,7 @@ def _goes_on(pairs: Mapping[str, tuple[Counter, Counter]]) -> bool:
 
 def _judge(name: str, before: Counter, now: Counter, has_restarts: bool) -> Start:
     """Returns what one counter says."""
-    reached = before.value.max()
+    reached = int(before.value.max())
     own_highest = before.highest_of(now.server)
     falls = now.value < own_highest
     clashes = _contradicts(before, now)

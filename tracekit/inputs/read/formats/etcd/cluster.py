@@ -230,7 +230,7 @@ def _with_names(history: Trace, names: Mapping[str, str]) -> Trace:
     _, rows, codes = np.unique(
         np.where(column.filled, column.array, -1), return_index=True, return_inverse=True
     )
-    texts = [str(column.at(row)) for row in rows]
+    texts = [str(column.at(row)) for row in rows.tolist()]
     ids = [
         hexadecimal(int(text)) if text.isdecimal() and len(text) <= 20 else text for text in texts
     ]

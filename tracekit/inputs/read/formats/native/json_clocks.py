@@ -237,7 +237,8 @@ def _as_lists(maps: list[_Maps], place: dict[str, int], at: str) -> ListColumn:
     def renumber_components(batch: _Maps) -> NDArray[np.int32]:
         """Translates a batch's own codes of components to the numbers that all batches share."""
         numbers = np.array([place[name] for name in batch.names], np.int32)
-        return numbers.take(batch.component)
+        renumbered: NDArray[np.int32] = numbers.take(batch.component)
+        return renumbered
 
     return Entries(
         lengths=np.concatenate([batch.lengths for batch in maps], dtype=np.int64),
