@@ -143,11 +143,11 @@ def limit_in_memory(size: int, at: str) -> None:
 
 def read_all(stream: IO[bytes], at: str) -> bytes:
     """Reads a stream to its end. Raises TracekitError like `limit_in_memory`."""
-    contents = io.BytesIO()
-    while block := stream.read(16 * BLOCK):
-        limit_in_memory(contents.tell() + len(block), at)
-        contents.write(block)
-    return contents.getvalue()
+    with io.BytesIO() as contents:  # Otherwise an error's traceback would keep the contents.
+        while block := stream.read(16 * BLOCK):
+            limit_in_memory(contents.tell() + len(block), at)
+            contents.write(block)
+        return contents.getvalue()
 
 
 class _View(RangeReader):
