@@ -385,3 +385,13 @@ def test_a_file_next_to_the_output_is_not_overwritten(
             ]
         )
     assert "would be overwritten" in " ".join(capsys.readouterr().err.split())
+
+
+def test_json_with_standard_base64_is_parsed_without_a_warning() -> None:
+    """Python warns about + and / in the URL-safe base64 that protobuf decodes."""
+    attribute = {"key": "k", "value": {"bytesValue": "+/+/"}}
+    span = {"traceId": "ff" * 16, "span_id": "//////////8=", "attributes": [attribute]}
+    body = json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]})
+    parsed = parse_request(body.encode(), JSON).resource_spans[0].scope_spans[0].spans[0]
+    assert (parsed.trace_id, parsed.span_id) == (b"\xff" * 16, b"\xff" * 8)
+    assert parsed.attributes[0].value.bytes_value == b"\xfb\xff\xbf"

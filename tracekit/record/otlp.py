@@ -45,6 +45,10 @@ MAX_TOTAL_BYTES = 1 << 34
 """Maximum size of a recording, so that a forgotten receiver does not fill the disk."""
 LINGER_S = 10.0
 """How long a client may keep sending after its request was refused."""
+BYTES_FIELDS = {
+    "traceId", "spanId", "parentSpanId", "bytesValue",
+    "trace_id", "span_id", "parent_span_id", "bytes_value",
+}  # fmt: skip
 PROTOBUF = "application/x-protobuf"
 JSON = "application/json"
 TRACES = "/v1/traces"
@@ -355,14 +359,17 @@ def parse_request(body: bytes, kind: str, signal: str = TRACES) -> TracesData | 
         raise _Refusal(
             HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"the content type must be {PROTOBUF} or {JSON}"
         )
-    document = json.loads(body, object_hook=_base64_ids)
+    document = json.loads(body, object_hook=_url_safe_bytes)
     json_format.ParseDict(document, request, ignore_unknown_fields=True)
     return request
 
 
-def _base64_ids(value: dict[str, Any]) -> dict[str, Any]:
-    """Converts ids from OTLP/JSON's hexadecimal to the base64 of protobuf's JSON parser."""
+def _url_safe_bytes(value: dict[str, Any]) -> dict[str, Any]:
+    """Converts hexadecimal ids and standard base64 to the URL-safe base64 of protobuf's parser."""
     for name in ("traceId", "spanId", "parentSpanId"):
         if isinstance(value.get(name), str) and len(value[name]) in (16, 32):
             value[name] = base64.b64encode(bytes.fromhex(value[name])).decode()
+    for name in value.keys() & BYTES_FIELDS:
+        if isinstance(value[name], str):
+            value[name] = value[name].replace("+", "-").replace("/", "_")
     return value
