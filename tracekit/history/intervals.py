@@ -6,7 +6,7 @@ import reprlib
 from collections.abc import Callable, Collection, Mapping, Sequence
 from operator import itemgetter
 from types import NoneType
-from typing import Any, Literal, NamedTuple, TypeAlias, get_args
+from typing import Any, Literal, NamedTuple, get_args
 
 import numpy as np
 import pyarrow as pa
@@ -24,7 +24,7 @@ from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching, numb
 from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.trace import Trace
 
-Values: TypeAlias = "list[Any] | pa.Array"
+type Values = list[Any] | pa.Array
 REQUIRED = ("client", "f", "start", "end")
 Outcome = Literal["ok", "fail", "info"]
 READS = (
@@ -236,7 +236,7 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
         if not len(last):
             last = first[:0]
         times = _nanoseconds(np.concatenate([first, last]), counted=first.dtype.kind in "iu")
-    except (pa.ArrowException, TypeError, OverflowError):
+    except pa.ArrowException, TypeError, OverflowError:
         raise TracekitError(
             "TK321",
             "start and end are not times of the same type",

@@ -111,7 +111,7 @@ def _json_record(record: dict[str, Any]) -> Record:
 def _as_time(value: Any) -> int:
     try:
         time = int(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return 0
     return time if 0 < time < 1 << 63 else 0
 
@@ -179,7 +179,7 @@ def _protobuf_batch(data: bytes) -> Batch | None:
             level=record.severity_text,
             severity=record.severity_number,
             body=protobuf_value(record.body),
-            event=getattr(record, "event_name", ""),  # Older versions of the package lack it.
+            event=record.event_name,
             attributes=protobuf_attributes(record),
             trace=record.trace_id.hex(),
             span=record.span_id.hex(),

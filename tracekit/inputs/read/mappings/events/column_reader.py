@@ -127,7 +127,7 @@ class ColumnReader:
         presence = self._find_presence(source, values)
         applies = presence.applies
         if earlier := self.presence.get(source.target):
-            presence = Presence(*map(np.logical_or, presence, earlier))
+            presence = Presence(*map(np.logical_or, presence, earlier, strict=True))
         self.presence[source.target] = presence
 
         if source.pattern is not None:
@@ -193,7 +193,7 @@ class ColumnReader:
         for item in values.items:
             try:
                 items.append(change(item))
-            except (ValueError, TypeError, OverflowError, RecursionError):
+            except ValueError, TypeError, OverflowError, RecursionError:
                 items.append(None)
         return self.replace_values(source, values, items, reason, applies)
 
