@@ -1,12 +1,10 @@
 """The bank of `workloads/bank.py`, with a user's snapshot algorithm."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from random import Random
-from typing import Any
+from typing import Any, cast
 
 from reference_impls.own.node import Node, NodeProcess
 from reference_impls.protocols.chandy_lamport.protocol import DESIGN
@@ -53,18 +51,17 @@ class Account(BankNode):
     ) -> None:
         super().__init__(name, names, random, quota)
         self.own = NodeProcess(kind, name, names, random)
-        assert isinstance(self.own.node, Bank)
-        self.node = self.own.node
+        self.node = cast(Bank, self.own.node)
         self.node._account = self
         self.latest = 0
-        self.now_ns = 0
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         return [*super().on_start(stable), *self.own.on_start(stable)]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
         self.now_ns = now_ns
-        return (super() if name == TRANSFER_TIMER else self.own).on_timer(now_ns, name)
+        handle = super().on_timer if name == TRANSFER_TIMER else self.own.on_timer
+        return handle(now_ns, name)
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         self.now_ns = now_ns

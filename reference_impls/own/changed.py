@@ -1,9 +1,7 @@
 """The reference protocols in which a user may change a rule."""
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import Any
+from typing import Any, cast
 
 from reference_impls.own.declared import Declared
 from reference_impls.protocols.chandy_lamport.node import ChandyLamportNode
@@ -11,7 +9,7 @@ from reference_impls.protocols.chandy_lamport.protocol import DESIGN as SNAPSHOT
 from reference_impls.protocols.raft.mutants import ELECTIONS, ISOLATED_LEADERS, VOTERS
 from reference_impls.protocols.raft.node import RaftNode
 from reference_impls.protocols.raft.protocol import DESIGN as RAFT
-from reference_impls.runtime.plan import Design
+from reference_impls.runtime.plan import Design, MakeNode
 from tracekit.errors import TracekitError, nearest
 
 
@@ -38,7 +36,7 @@ class Changed(Declared):
                     near=nearest(name, cls._RULES, 1),
                     help="if it is a helper, start its name with an underscore",
                 )
-        return replace(cls._DESIGN, node=cls)
+        return replace(cls._DESIGN, node=cast(MakeNode, cls))
 
 
 class Raft(Changed, RaftNode):
@@ -48,9 +46,8 @@ class Raft(Changed, RaftNode):
 
     claims = RAFT.claims
     tolerates = RAFT.tolerates
-    _DESIGN = RAFT
     # Most rules matter only in contested elections, which random faults rarely bring about.
-    _AMBUSHES = ((), (ISOLATED_LEADERS, ELECTIONS), (ELECTIONS, VOTERS))
+    _DESIGN = replace(RAFT, ambushes=((), (ISOLATED_LEADERS, ELECTIONS), (ELECTIONS, VOTERS)))
     _RULES = ("may_vote_for", "is_up_to_date", "replicas_needed", "may_commit", "persistent_state")
 
 

@@ -1,18 +1,16 @@
 """What every class of a user declares, and how such a class becomes a protocol for tracekit."""
 
-from __future__ import annotations
-
 from collections.abc import MutableMapping, MutableSequence, MutableSet, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from functools import partial
-from typing import Any
 
-from reference_impls.own.guard import Guard, Steps
+from reference_impls.own.mistakes import run_guarded
+from reference_impls.own.workloads import Timed
 from reference_impls.runtime.cluster import Cluster
-from reference_impls.runtime.faults import FAULTS, Ambush
+from reference_impls.runtime.faults import FAULTS
 from reference_impls.runtime.plan import Design, Progress
-from reference_impls.runtime.reference import plan_of, protocol_of, run_cluster
+from reference_impls.runtime.reference import plan_of, protocol_of
 from reference_impls.runtime.settings import command, require_known, validate
 from tracekit.errors import TracekitError
 from tracekit.protocols import Protocol, Simulation, parse_faults
@@ -26,7 +24,6 @@ class Declared:
     claims: str | Sequence[str] = ()
     tolerates: str | Sequence[str] = ("reordering", "slow", "pause", "clock-drift", "clock-step")
     fifo = False
-    _AMBUSHES: tuple[tuple[Ambush, ...], ...] = ((),)
 
     @classmethod
     def _design(cls) -> Design:
@@ -51,7 +48,7 @@ class Declared:
             channels={**design.channels, "fifo": cls.fifo},
             transports=("sim",),
         )
-        return replace(protocol_of(design), simulate=partial(_simulate, design, cls._AMBUSHES))
+        return replace(protocol_of(design), simulate=partial(_simulate, design))
 
     def _copy_class_state(self) -> None:
         """With ``data = {}`` in the class, all replicas would share one store, and always agree."""
@@ -62,12 +59,7 @@ class Declared:
                 setattr(self, name, deepcopy(value))
 
 
-def _simulate(
-    design: Design,
-    ambushes: Sequence[tuple[Ambush, ...]],
-    simulation: Simulation,
-    progress: Progress | None,
-) -> Trace:
+def _simulate(design: Design, simulation: Simulation, progress: Progress | None) -> Trace:
     if simulation.transport == "tcp":
         raise TracekitError(
             "TK402",
@@ -76,30 +68,15 @@ def _simulate(
             help="leave it out; for safety, real nodes accept only the reference protocols' messages",
         )
     validate(design, simulation)
-    steps = Steps(simulation)
-
-    def make_node(name: str, *arguments: Any, **settings: Any) -> Guard:
-        return Guard(name, partial(design.node, name, *arguments, **settings), steps)
-
-    plan = plan_of(replace(design, node=make_node), simulation, progress)
-    if simulation.faults is None:
-        in_turn = ambushes[simulation.seed % len(ambushes)]
-        tolerated = tuple(ambush for ambush in in_turn if ambush.fault in plan.tolerates)
-        plan = replace(plan, schedule=replace(plan.schedule, ambushes=tolerated))
-    cluster = Cluster(plan)
+    cluster = Cluster(plan_of(design, simulation, progress))
     has_file = ".py" in design.name  # No command can name a class in a notebook.
     again = command(design, simulation, None) if has_file else None
-    try:
-        trace = run_cluster(cluster)
-    except TracekitError as error:
-        if error.code == "TK413" and again:
-            error.help = f"to repeat this run: {again}"
-        raise
-    run = replace(
-        trace.run,
-        system=design.name,
-        command=again,
-        quiescent=design.quiescent or cluster.simulator.is_idle() or None,
-        other={**trace.run.other, OWN_PROTOCOL: True},
-    )
+    is_timed = design.workload is Timed
+    if is_timed:  # An election may be over before a fault is due at the usual pace.
+        cluster.nemesis.pace /= (1, 10, 100)[simulation.seed % 3]
+
+    trace = run_guarded(cluster, again)
+    quiescent = cluster.simulator.is_idle() if is_timed else design.quiescent
+    other = {**trace.run.other, OWN_PROTOCOL: True}
+    run = replace(trace.run, system=design.name, command=again, quiescent=quiescent, other=other)
     return replace(trace, run=run)

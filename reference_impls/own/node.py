@@ -1,12 +1,9 @@
 """The node that a user subclasses, and the process that turns its calls into effects."""
 
-from __future__ import annotations
-
+import dataclasses
 import json
 from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
-from dataclasses import fields as dataclass_fields
-from dataclasses import is_dataclass
 from functools import partial
 from random import Random
 from types import MappingProxyType
@@ -37,15 +34,7 @@ class Request(NamedTuple):
 class Node(Declared):
     """One node of your protocol. A crash replaces it with a new object, which keeps only `stable`.
 
-    Attributes
-    ----------
-    claims: the checks that every run must pass, such as ``"linearizable"`` or ``"lock.*"``.
-    tolerates: the faults that the seed chooses from. By default, no message is lost or repeated.
-    fifo: whether the messages between two nodes arrive in the order sent.
-    name, nodes, others: its own name, the names of all nodes (n1, n2, ...), and those of the others.
-    random: its random generator, which the seed decides.
-    now: its own clock, in milliseconds.
-    stable: what it has passed to `persist`.
+    ``tracekit explain own-protocol`` describes its attributes.
     """
 
     name: str
@@ -107,26 +96,17 @@ class Node(Declared):
             self._effects.append(Note(_as_record(fields), event))
             return
         columns = {f"{domain}.{name}": deepcopy(value) for name, value in fields.items()}
-        _require_known("event", event, list(vocabulary.events))
-        for column in columns:
-            _require_known("field", column, [field.name for field in vocabulary.fields])
+        known = [*vocabulary.events, *(field.name for field in vocabulary.fields)]
+        for name in sorted({event, *columns}.difference(known)):
+            raise ValueError(f"no check reads {name}; did you mean {nearest(name, known)[0]}?")
         self._effects.append(Note(columns, event))
 
     @classmethod
     def _design(cls) -> Design:
-        is_store = cls.on_request is not Node.on_request
-        return Design(
-            name="",
-            summary="",
-            reference="",
-            domain="node",
-            claims=(),
-            node=partial(NodeProcess, cls),
-            workload=STORE_CLIENTS if is_store else Timed,
-            bugs={},
-            model="kv" if is_store else None,
-            quiescent=is_store,
-        )
+        node = partial(NodeProcess, cls)
+        if cls.on_request is Node.on_request:
+            return Design(node, Timed)
+        return Design(node, STORE_CLIENTS, model="kv", quiescent=True)
 
 
 class Letter(NamedTuple):
@@ -183,8 +163,8 @@ class NodeProcess:
 def _read_fields(message: Any) -> dict[str, str]:
     if isinstance(message, tuple) and hasattr(message, "_asdict"):
         return _as_record(message._asdict())
-    if is_dataclass(message) and not isinstance(message, type):
-        names = (field.name for field in dataclass_fields(message))
+    if dataclasses.is_dataclass(message) and not isinstance(message, type):
+        names = (field.name for field in dataclasses.fields(message))
         return _as_record({name: getattr(message, name) for name in names})
     raise TypeError(f"a message must be an instance of a named tuple or dataclass, not {message!r}")
 
@@ -192,10 +172,3 @@ def _read_fields(message: Any) -> dict[str, str]:
 def _as_record(fields: Mapping[str, Any]) -> dict[str, str]:
     """Stores values as strings, since two kinds of message may use one name for different types."""
     return {RECORD_KEY + name: str(value) for name, value in fields.items() if value is not None}
-
-
-def _require_known(what: str, name: str, known: Sequence[str]) -> None:
-    if name not in known:
-        raise ValueError(
-            f"there is no {what} {name}; did you mean {' or '.join(nearest(name, known))}?"
-        )

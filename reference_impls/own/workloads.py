@@ -1,11 +1,9 @@
 """What drives a user's nodes: the clients of a store, or nothing but time."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from reference_impls.runtime.effects import Effect, Send
+from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.network import MILLISECOND
 from reference_impls.runtime.world import Stage
 from reference_impls.workloads.kv import REGISTERS, KvClient
@@ -18,11 +16,12 @@ TIME_PER_OPERATION = 3 * MILLISECOND
 
 
 class PatientClient(KvClient):
-    """Sends each request once, to its own server, so that a store need not recognize retries."""
+    """Keeps to its own server. It resends only reads, so a store need not recognize retries."""
 
     def _ask(self, command: Command) -> Sequence[Effect]:
-        home = self.servers[self.quota.index % len(self.servers)]
-        return [Send(home, self.request(command))]
+        self.server = self.servers[self.quota.index % len(self.servers)]
+        send, retry = super()._ask(command)
+        return [send, retry] if command.f == "read" else [send]
 
 
 STORE_CLIENTS = KvClients(Request, REGISTERS, "home", final_reads=True, client=PatientClient)

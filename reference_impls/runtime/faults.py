@@ -245,7 +245,7 @@ class Nemesis:
 
     # Scheduling
 
-    def _at_random(self, name: str) -> Generator[int, None, None]:
+    def _at_random(self, name: str) -> Generator[int]:
         fault = FAULTS[name]
         if fault.pause is None:
             for step in fault.draw(self):
@@ -270,7 +270,7 @@ class Nemesis:
         self.active.discard(step)
         FAULTS[name].end(self, step)
 
-    def _resume(self, fault: Generator[int, None, None]) -> None:
+    def _resume(self, fault: Generator[int]) -> None:
         wait = None if self.stopped else next(fault, None)
         if wait is not None:
             self.world.later(wait, lambda: self._resume(fault))

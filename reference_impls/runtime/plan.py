@@ -70,6 +70,7 @@ class Design:
     bugs: the bugs, by mutant name.
     tolerates: the names of the faults that a correct run must tolerate.
     not_tolerated: gives the faults that it does not tolerate under the given settings.
+    ambushes: sets of ambushes, which the seeds add in turn to the faults that they draw.
     f: gives how many of n nodes may be faulty.
     repair_ns: the time that it needs to replace the data that a node has lost in a crash.
     strategies: the Byzantine strategies by name, if it tolerates Byzantine nodes. `settings` then
@@ -88,17 +89,18 @@ class Design:
         assumption.
     """
 
-    name: str
-    summary: str
-    reference: str
-    domain: str
-    claims: tuple[str, ...]
     node: MakeNode
     workload: Callable[[Simulation], Workload]
-    bugs: Mapping[str, Bug]
+    name: str = ""
+    summary: str = ""
+    reference: str = ""
+    domain: str = "node"
+    claims: tuple[str, ...] = ()
+    bugs: Mapping[str, Bug] = field(default_factory=dict)
     not_claimed: Callable[[Mapping[str, str]], Sequence[str]] = lambda settings: ()
     tolerates: Sequence[str] = tuple(FAULTS)
     not_tolerated: Callable[[Mapping[str, str]], Sequence[str]] = lambda settings: ()
+    ambushes: tuple[tuple[Ambush, ...], ...] = ((),)
     f: Callable[[int], int] = lambda nodes: (nodes - 1) // 2
     repair_ns: int = 0
     strategies: Mapping[str, type[Strategy]] = field(default_factory=dict)

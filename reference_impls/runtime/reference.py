@@ -116,6 +116,10 @@ def plan_of(design: Design, simulation: Simulation, progress: Progress | None = 
         schedule = schedule_of(
             simulation, possible_faults(simulation.transport, design.tolerated(settings))
         )
+        if simulation.faults is None:
+            in_turn = design.ambushes[simulation.seed % len(design.ambushes)]
+            tolerated = tuple(ambush for ambush in in_turn if ambush.fault in design.tolerates)
+            schedule = replace(schedule, ambushes=tolerated)
     _refuse_impossible(simulation.transport, schedule)
     return Plan(design, replace(simulation, settings=settings), bug, schedule, progress)
 

@@ -255,5 +255,5 @@ def _time(value: object, key: str, at: str) -> int:
     number = text.rstrip("numsh ")
     try:
         return int(float(number) * UNITS[text[len(number) :].strip()])
-    except (KeyError, ValueError, OverflowError):
+    except KeyError, ValueError, OverflowError:
         raise _invalid(key, value, 'a duration with a unit, such as "300ms"', at) from None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import json
+import math
 from collections.abc import Callable, Mapping, Sequence
 from heapq import heappop, heappush
 from typing import Any
@@ -27,6 +28,10 @@ from reference_impls.runtime.world import ChooseCrash
 NO_END_NS = 1 << 62
 
 
+class TooMuchWork(Exception):
+    """The run has exceeded `Simulator.most_work`."""
+
+
 class Host:
     """A simulated machine that runs one process.
 
@@ -43,7 +48,7 @@ class Host:
     def __init__(self, name: str, make: Callable[[], Process], recording: Recording) -> None:
         self.name = name
         self.make = make
-        self.process = make()
+        self.process: Process  # Each start makes a new one.
         self.clocks = recording.join(name)
         self.stable = Stable()
         self.up = False
@@ -85,6 +90,7 @@ class Simulator:
     ----------
     now: the true time in ns.
     end: the time after which nothing happens.
+    most_work: the number of steps and messages at which the run is given up.
     on_completed: called after each operation completes, with the number completed so far.
     on_done: called when a process finishes.
     on_event: by event name, a function that is called with the host after each such event.
@@ -106,6 +112,9 @@ class Simulator:
         self._entry = 0  # the number of the entry that is being executed
         self._deferred: set[int] = set()  # entries that wait for a busy host
         self._messages = 0
+        self._steps = 0
+        self._cause: tuple[str, Envelope | str | None] = ("", None)
+        self.most_work = math.inf
 
     def add(self, host: Host) -> None:
         """Adds a host and starts it immediately."""
@@ -134,6 +143,20 @@ class Simulator:
         has_timers = any(host.deadlines for host in self.hosts.values())
         return not has_timers and self.last_arrival() == self.now
 
+    def describe_step(self) -> str:
+        """Says which step is being performed, and what has caused it."""
+        name, cause = self._cause
+        doing = "starting" if cause is None else f"handling the timer {cause}"
+        if isinstance(cause, Envelope):
+            doing = f"handling {cause.message.event} from {cause.sender}"
+        return f"step {self._steps:,}, while {name} was {doing}"
+
+    def _begin_step(self, host: Host, cause: Envelope | str | None) -> None:
+        self._steps += 1
+        self._cause = (host.name, cause)
+        if self._steps + self._messages > self.most_work:
+            raise TooMuchWork
+
     def run(self) -> None:
         """Runs to the end.
 
@@ -156,9 +179,9 @@ class Simulator:
 
         A restart creates a new process that knows only the stable state.
         """
+        self._begin_step(host, None)
         is_restart = host.started
-        if is_restart:
-            host.process = host.make()
+        host.process = host.make()
         host.up = host.started = True
         host.busy_until = self.now
         host.stable.started_ns = host.clock(self.now)
@@ -182,6 +205,7 @@ class Simulator:
             return
         if self._defer_if_busy(host, self._deliver, envelope):
             return
+        self._begin_step(host, envelope)
         effects = host.process.on_message(host.clock(self.now), envelope.sender, envelope.message)
         self._step(host, "receive", effects, envelope)
 
@@ -202,6 +226,7 @@ class Simulator:
             host.pending[name] = host.busy_until
         else:
             del host.deadlines[name]
+            self._begin_step(host, name)
             self._step(host, "internal", host.process.on_timer(host.clock(self.now), name), None)
 
     def _defer_if_busy(self, host: Host, action: Callable[[Any, Any], None], what: Any) -> bool:

@@ -451,7 +451,8 @@ def _unmet_claims(
             )
             yield CheckResult(check=claim, required=True, reasons=(why,))
         elif OWN_PROTOCOL in run.other:
-            if all(ran[name].verdict is Verdict.NOT_APPLICABLE for name in checks & ran.keys()):
+            idle = {name for name, one in ran.items() if one.verdict is Verdict.NOT_APPLICABLE}
+            if checks & applicable <= idle:
                 yield _ask_for_events(_nothing_examined(claim, checks, ran, execution), min(checks))
         elif families.isdisjoint(map(_family, checks)) and not all(map(run.may_not_decide, checks)):
             yield _nothing_examined(claim, checks, ran, execution)
@@ -460,8 +461,11 @@ def _unmet_claims(
 def _ask_for_events(result: CheckResult, check: str) -> CheckResult:
     """Says which events the check reads, in the first sentence of its page's Needs."""
     needs = " ".join(checks()[check].page.get("Needs", "").split()).partition(". ")[0]
-    step = f"record what {check} reads: {needs[:1].lower()}{needs[1:].removesuffix('.')}"
-    return replace(result, tried=(step, shell.command("explain", check))) if needs else result
+    step = (
+        f"record what {check} reads, or find out why the nodes did not get that far: "
+        f"{needs[:1].lower()}{needs[1:].removesuffix('.')}"
+    )
+    return replace(result, tried=(step,)) if needs else result
 
 
 def _nothing_examined(

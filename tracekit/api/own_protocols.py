@@ -3,8 +3,6 @@
 Only an argument of `simulate` leads here. Nothing in a trace does, because a file's code is run.
 """
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
@@ -15,9 +16,11 @@ from tracekit.api import names
 from tracekit.api.own_protocols import choose_protocol
 from tracekit.errors import TracekitError, nearest
 from tracekit.protocols import MAX_NODES, Protocol, Simulation, parse_faults
+from tracekit.results import Verdict
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import require_replaceable
 from tracekit.trace.parquet import write_parquet
+from tracekit.trace.run import OWN_PROTOCOL
 from tracekit.trace.trace import Trace
 
 
@@ -85,8 +88,8 @@ def simulate(
         if runs is None:
             trace = chosen.simulate(simulation, progress)
         else:
-            for latest, _ in try_seeds(chosen, simulation, _integer(runs, "runs=", 1), progress):
-                trace = latest
+            for search in try_seeds(chosen, simulation, _integer(runs, "runs=", 1), progress):
+                trace = search.trace
     except TracekitError as error:
         if error.at and error.at.startswith("--"):
             error.at = re.sub(r"--(\w+) ?", r"\1=", error.at)
@@ -96,19 +99,38 @@ def simulate(
     return trace
 
 
+class Search(NamedTuple):
+    """The run that a search of seeds has settled on, and how many runs and events it took."""
+
+    trace: Trace
+    result: RunResult
+    runs: int
+    events: int
+
+
 def try_seeds(
     protocol: Protocol,
     simulation: Simulation,
     runs: int,
     progress: Callable[[int, int], None] | None = None,
-) -> Iterator[tuple[Trace, RunResult]]:
-    """Yields the runs of consecutive seeds, up to the first one that does not hold."""
-    for seed in range(simulation.seed, simulation.seed + runs):
+) -> Iterator[Search]:
+    """Yields the state after each of consecutive seeds, up to the first run that does not hold.
+
+    Under faults, a user's protocol may never reach what it claims. The search for a violation then
+    goes on, but it ends on that undecided run unless it finds one.
+    """
+    events = 0
+    undecided = None
+    for done, seed in enumerate(range(simulation.seed, simulation.seed + runs), 1):
         trace = protocol.simulate(replace(simulation, seed=seed), progress)
         result = analyze(trace)
-        yield trace, result
-        if result.exit_code:
+        events += len(trace)
+        if result.verdict is Verdict.UNKNOWN and OWN_PROTOCOL in trace.run.other:
+            undecided = undecided or (trace, result)
+        elif result.exit_code:
+            yield Search(trace, result, done, events)
             return
+        yield Search(*(undecided or (trace, result)), done, events)
 
 
 def _integer(given: object, at: str, least: int, most: int | None = None) -> int:

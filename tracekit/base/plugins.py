@@ -8,18 +8,17 @@ from collections.abc import Callable, Container, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
     from importlib.metadata import EntryPoint
 
-T = TypeVar("T")
 OWN = "tracekit"
 
 
-def installed(
+def installed[T](
     group: str, adopt: Callable[[str, Any], Mapping[str, T]], taken: Container[str] = ()
 ) -> dict[str, T]:
     """What the entry points of a group offer, by name.
@@ -54,7 +53,7 @@ def installed(
     return plugins
 
 
-def named(name: str, offer: Any, kind: type[T]) -> dict[str, T]:
+def named[T](name: str, offer: Any, kind: type[T]) -> dict[str, T]:
     """Names an offer after its entry point. Raises TypeError if it has the wrong type."""
     if not isinstance(offer, kind):
         raise TypeError(f"it is a {type(offer).__name__}, not a {kind.__module__}.{kind.__name__}")
@@ -109,7 +108,7 @@ def _guard(offer: Any, entry: EntryPoint) -> Any:
 def _blame(entry: EntryPoint, what: str) -> Iterator[None]:
     try:
         yield
-    except (TracekitError, MemoryError):
+    except TracekitError, MemoryError:
         raise
     except (Exception, SystemExit) as error:
         raise TracekitError(

@@ -18,6 +18,7 @@ from tracekit.trace.files import kinds
 if TYPE_CHECKING:
     from tracekit.analysis.result import RunResult
     from tracekit.protocols import Protocol, Simulation
+    from tracekit.trace.trace import Trace
 
 
 class Protocols(click.Group):
@@ -276,6 +277,7 @@ def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
         trace = protocol.simulate(simulation, advance)
     write_parquet(trace, output)
     emit(f"{output}   {len(trace):,} events from {len(trace.processes)} processes")
+    _say_if_cut_off(trace)
     emit(f"next: {shell.command('analyze', shell.as_argument(output))}")
     return 0
 
@@ -288,19 +290,16 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
     from tracekit.api.simulate import try_seeds
     from tracekit.trace.parquet import write_parquet
 
-    events = 0
-    done = 0
-    result = None
     with status(f"{protocol.name}: {runs} runs") as say:
-        for trace, result in try_seeds(protocol, simulation, runs):
-            done += 1
-            events += len(trace)
-            if not result.exit_code:
-                say(f"{protocol.name}: {done} of {runs} runs hold, {events:,} events")
+        for search in try_seeds(protocol, simulation, runs):
+            so_far = f"{protocol.name}: {search.runs} of {runs} runs, {search.events:,} events"
+            say(so_far)
 
-    assert result is not None, "there is one run or more"
-    write_parquet(trace, output)
-    emit(f"{protocol.name}: {done} of {runs} runs, {events:,} events; {_outcome(result)}")
+    result = search.result
+    write_parquet(search.trace, output)
+    is_last = search.trace.run.seed in (None, simulation.seed + search.runs - 1)
+    emit(f"{so_far}; {_outcome(result, 'the last one' if is_last else 'one of them')}")
+    _say_if_cut_off(search.trace)
     if not result.exit_code and simulation.mutant:
         emit(
             f"{simulation.mutant} had no visible effect: try more --runs or --operations, "
@@ -312,8 +311,13 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
     return result.exit_code
 
 
-def _outcome(result: RunResult) -> str:
+def _say_if_cut_off(trace: Trace) -> None:
+    if trace.run.quiescent is False:
+        emit("the run does not end by itself, so it was cut off; --operations makes it longer")
+
+
+def _outcome(result: RunResult, which: str) -> str:
     if not result.exit_code:
         return "all of them hold"
     broken = [c.check for c in result.required if str(c.verdict) == str(result.verdict)]
-    return f"the last one is {result.verdict}: {', '.join(broken) or 'nothing was examined'}"
+    return f"{which} is {result.verdict}: {', '.join(broken) or 'nothing was examined'}"

@@ -129,7 +129,7 @@ class Proxy(DelayingProxy):
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_S):
                 hello = await receive_hello(reader)
-        except (InvalidFrame, TimeoutError):
+        except InvalidFrame, TimeoutError:
             return None
         known = hello is not None and compare_digest(hello.secret.encode(), self.secret.encode())
         return hello.name if hello is not None and known else None

@@ -197,5 +197,5 @@ async def _body(reader: StreamReader, limit: int) -> bytes | None:
         if length > limit:
             raise InvalidFrame(f"a frame of {length:,} bytes")
         return await reader.readexactly(length)
-    except (IncompleteReadError, ConnectionError):
+    except IncompleteReadError, ConnectionError:
         return None

@@ -56,7 +56,8 @@ class Faults:
 
     def _lasts(self, episode: Episode) -> bool:
         """Whether a fault is still in force at the end of the run."""
-        if episode.end is not None or episode.state not in ("crash", "kill"):
+        may_end_unseen = episode.state in ("crash", "kill") or episode.name == "fault.pause"
+        if episode.end is not None or not may_end_unseen:
             return episode.end is None
         trace = self.execution.trace
         own = np.flatnonzero(trace.process == trace.process_code(episode.process))
