@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.network import MILLISECOND
-from reference_impls.runtime.world import Stage
+from reference_impls.runtime.world import Stage, WithoutClients
 from reference_impls.workloads.kv import REGISTERS, KvClient
 from reference_impls.workloads.kv_store import Command
 from reference_impls.workloads.kv_workload import SETTLE, KvClients
@@ -28,7 +28,7 @@ STORE_CLIENTS = KvClients(Request, REGISTERS, "home", final_reads=True, client=P
 
 
 @dataclass
-class Timed:
+class Timed(WithoutClients):
     """Lets nodes without clients run under faults for a fixed time, and then without faults."""
 
     simulation: Simulation
@@ -38,9 +38,3 @@ class Timed:
         duration = TIME_PER_OPERATION * self.simulation.operations
         stage.later(duration, stage.heal)
         stage.end(duration + SETTLE)
-
-    def completed(self, operations: int) -> None:
-        """There are no clients."""
-
-    def ended(self, name: str) -> None:
-        """No process finishes by itself."""

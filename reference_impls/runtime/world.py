@@ -122,3 +122,13 @@ class Workload(Protocol):
 
     def ended(self, name: str) -> None:
         """Called when a process that the workload started has finished."""
+
+
+class WithoutClients:
+    """The base of a workload whose nodes are their own clients."""
+
+    def completed(self, operations: int) -> None:
+        """There are no clients."""
+
+    def ended(self, name: str) -> None:
+        """No process finishes by itself."""

@@ -6,7 +6,7 @@ The run ends by itself after the last operation.
 from __future__ import annotations
 
 from reference_impls.runtime.network import SECOND
-from reference_impls.runtime.world import Stage
+from reference_impls.runtime.world import Stage, WithoutClients
 from tracekit.protocols import Simulation
 
 DEADLOCK_TIMEOUT = 5 * SECOND
@@ -14,7 +14,7 @@ DEADLOCK_TIMEOUT = 5 * SECOND
 mutants."""
 
 
-class CountedWorkload:
+class CountedWorkload(WithoutClients):
     """Counts the events that end an operation, until all have happened.
 
     The client count is ignored.
@@ -33,12 +33,6 @@ class CountedWorkload:
             self._watch(-1)
         else:
             stage.rest()
-
-    def completed(self, operations: int) -> None:
-        """There are no clients."""
-
-    def ended(self, name: str) -> None:
-        """No process finishes by itself."""
 
     def _count(self, name: str) -> None:
         self.finished += 1

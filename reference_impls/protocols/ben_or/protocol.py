@@ -12,7 +12,7 @@ from reference_impls.protocols.ben_or.scheduler import scheduled
 from reference_impls.runtime.faults import FAULTS
 from reference_impls.runtime.network import SECOND
 from reference_impls.runtime.plan import Design
-from reference_impls.runtime.world import Stage
+from reference_impls.runtime.world import Stage, WithoutClients
 from tracekit.protocols import Setting, Simulation
 
 GRACE = SECOND // 200
@@ -21,7 +21,7 @@ STALL_TIMEOUT = 5 * SECOND
 """If no round starts for this long, too many processes are permanently down."""
 
 
-class Rounds:
+class Rounds(WithoutClients):
     """Runs until one process has completed the requested number of rounds, across all instances."""
 
     def __init__(self, simulation: Simulation) -> None:
@@ -34,12 +34,6 @@ class Rounds:
         self.stage = stage
         stage.on_event("consensus.round", self._begun)
         self._watch(-1)
-
-    def completed(self, operations: int) -> None:
-        """There are no clients."""
-
-    def ended(self, name: str) -> None:
-        """No process finishes by itself."""
 
     def _begun(self, name: str) -> None:
         self.begun[name] += 1

@@ -9,7 +9,7 @@ from reference_impls.protocols.byzantine_generals.node import ROUND, General
 from reference_impls.protocols.byzantine_generals.traitors import BUGS, STRATEGIES
 from reference_impls.runtime.byzantine import settings
 from reference_impls.runtime.plan import Design
-from reference_impls.runtime.world import Stage
+from reference_impls.runtime.world import Stage, WithoutClients
 from tracekit.protocols import Simulation
 
 
@@ -23,7 +23,7 @@ def expected(simulation: Simulation) -> int:
     return traitors(simulation.nodes) + (simulation.settings["faulty"] == "f+1")
 
 
-class Battles:
+class Battles(WithoutClients):
     """Runs one battle after another, without clients."""
 
     def __init__(self, simulation: Simulation) -> None:
@@ -43,12 +43,6 @@ class Battles:
             return
         self.fought += 1
         self.stage.later((expected(self.simulation) + 2) * ROUND, self._wait)
-
-    def completed(self, operations: int) -> None:
-        """There are no clients."""
-
-    def ended(self, name: str) -> None:
-        """No process finishes by itself."""
 
 
 def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, ClassVar, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
+
+from reference_impls.workloads.store_messages import Named
 
 MILLISECOND = 1_000_000
 LEASES = {"240ms": 240 * MILLISECOND, "80ms": 80 * MILLISECOND, "1s": 1_000 * MILLISECOND}
@@ -76,21 +78,6 @@ class LockTable:
         """The table that results from an operation."""
         holds = {**self.holds, operation.lock: operation.hold}
         return LockTable(holds, max(self.token, operation.hold.token), operation)
-
-
-class Named:
-    """A message whose rows carry its name. Subclasses add fields."""
-
-    EVENT: ClassVar[str]
-
-    @property
-    def event(self) -> str:
-        """The name of its rows."""
-        return self.EVENT
-
-    def fields(self) -> Mapping[str, Any]:
-        """The fields of its rows."""
-        return {}
 
 
 # Clients and servers. A client numbers its requests, and a response repeats the number.

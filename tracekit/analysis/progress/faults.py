@@ -11,7 +11,7 @@ from tracekit.execution import Execution
 from tracekit.order.faults.episodes import FAULTS, Episode, episodes
 from tracekit.order.faults.fault_periods import CONDITIONS, MOMENTARY, lasting_episodes
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.trace import has_several_logs
+from tracekit.trace.trace import Trace, has_several_logs
 
 STOPPED = {
     "crash": "crashed",
@@ -56,9 +56,8 @@ class Faults:
 
     def _lasts(self, episode: Episode) -> bool:
         """Whether a fault is still in force at the end of the run."""
-        may_end_unseen = episode.state in ("crash", "kill") or episode.name == "fault.pause"
-        if episode.end is not None or not may_end_unseen:
-            return episode.end is None
+        if episode.end is not None or episode.state not in ("crash", "kill"):
+            return episode.end is None and not _is_finished_pause(self.execution.trace, episode)
         trace = self.execution.trace
         own = np.flatnonzero(trace.process == trace.process_code(episode.process))
         is_later = self.execution.derive(chronology_of).are_after(own, episode.start)
@@ -86,6 +85,17 @@ class Faults:
         if len(names) > 1:
             verb = verb.replace("was", "were")
         return f"{listed(names)} {verb} and did not come back."
+
+
+def _is_finished_pause(trace: Trace, episode: Episode) -> bool:
+    """Whether a pause states its length in place of an end, and the run outlasts it."""
+    clock = trace.get("true_time_ns" if "true_time_ns" in trace else "time_ns")
+    length = trace.get("fault.service_ns")
+    if episode.name != "fault.pause" or clock is None or length is None:
+        return False
+    start = episode.start
+    is_stated = clock.filled[start] and length.filled[start]
+    return bool(is_stated and clock.array[start] + length.array[start] <= clock.array.max())
 
 
 def find_shutdown(execution: Execution) -> Int64:
