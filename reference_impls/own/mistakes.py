@@ -44,11 +44,11 @@ def run_guarded(cluster: Cluster, again: str | None) -> Trace:
 def _list_frames(error: BaseException) -> str:
     """Returns the last few lines of the user's code in a traceback, the innermost last."""
     frames = [
-        (frame, line)
+        traceback.FrameSummary(frame.f_code.co_filename, line, frame.f_code.co_name)
         for frame, line in traceback.walk_tb(error.__traceback__)
         if frame.f_globals.get("__name__", "").partition(".")[0] not in NOT_THE_USERS
     ]
     return "\n".join(
         f"{frame.filename}, line {frame.lineno}, in {frame.name}:  {frame.line}"
-        for frame in traceback.StackSummary.extract(iter(frames[-8:]))
+        for frame in frames[-8:]
     )
