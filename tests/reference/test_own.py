@@ -101,7 +101,7 @@ def test_a_message_is_copied_and_its_fields_are_recorded():
 
 
 @pytest.mark.slow
-def test_only_simulating_runs_the_file_and_the_report_has_the_fields():
+def test_only_simulating_runs_the_file():
     Path("ring.py").write_text(RING)
     simulated = run("simulate ring.py --nodes 5 --runs 5 -o bug.parquet")
     assert simulated.returncode == 1 and "it was cut off" in simulated.stdout

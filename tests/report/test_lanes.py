@@ -7,6 +7,7 @@ from itertools import combinations, pairwise
 import pytest
 
 import tracekit
+from tests.reference.own_nodes import Election
 from tests.report.first_screen import HEIGHT
 from tests.report.panel import navigate, read_panel
 from tests.report.runs import Script
@@ -231,3 +232,11 @@ def test_a_search_lists_the_matches_of_the_whole_run_in_sight(tab, show, width):
     assert has_cursor(tab)
     tab.page.get_by_label("Find events").fill("")
     lines.first.wait_for(state="detached")
+
+
+def test_the_message_of_a_users_protocol_shows_its_fields(show, tab):
+    show(tracekit.analyze(tracekit.simulate(Election, faults="none")))
+    tab.page.get_by_placeholder("find:").fill("n1:1")
+    tab.page.keyboard.press("Enter")
+    tab.page.get_by_text("sends Candidate(name=n1) to n2").first.wait_for()
+    assert "record:name" in tab.page.inner_text("body")
