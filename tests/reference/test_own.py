@@ -274,3 +274,10 @@ def test_the_page_is_short_and_names_what_is_public():
     methods = {name for kind in (Node, own.Bank) for name in vars(kind) if name[0] != "_"}
     for name in {*methods, *Raft._RULES, *own.ChandyLamport._RULES}:
         assert f"`{name}" in PAGE, name
+
+
+@pytest.mark.slow
+def test_a_past_pause_does_not_excuse_a_stall():
+    options = {"mutant": "stop-applying", "faults": "pause,partition", "operations": 300}
+    trace = tracekit.simulate("raft", seed=1, **options)
+    assert tracekit.analyze(trace, check="progress").exit_code == 1
