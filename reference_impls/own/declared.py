@@ -14,7 +14,7 @@ from reference_impls.runtime.reference import plan_of, protocol_of
 from reference_impls.runtime.settings import command, require_known, validate
 from tracekit.errors import TracekitError
 from tracekit.protocols import Protocol, Simulation, parse_faults
-from tracekit.trace.run import OWN_PROTOCOL
+from tracekit.trace.provenance.marks import OWN_PROTOCOL
 from tracekit.trace.trace import Trace
 
 
@@ -77,6 +77,5 @@ def _simulate(design: Design, simulation: Simulation, progress: Progress | None)
 
     trace = run_guarded(cluster, again)
     quiescent = cluster.simulator.is_idle() if is_timed else design.quiescent
-    other = {**trace.run.other, OWN_PROTOCOL: True}
-    run = replace(trace.run, system=design.name, command=again, quiescent=quiescent, other=other)
-    return replace(trace, run=run)
+    run = replace(trace.run, system=design.name, command=again, quiescent=quiescent)
+    return replace(trace, run=run.with_mark(OWN_PROTOCOL))

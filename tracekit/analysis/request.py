@@ -37,15 +37,7 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.parquet import UNDECLARED
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import Guess
-from tracekit.trace.run import (
-    DEFAULTS,
-    LEADERS_SERVE,
-    NAMED_ONLY,
-    OWN_PROTOCOL,
-    PROGRESS,
-    Run,
-    names_check,
-)
+from tracekit.trace.run import DEFAULTS, NAMED_ONLY, PROGRESS, Run, names_check
 from tracekit.trace.trace import Trace
 
 STRICT = ("partition.contiguous", "partition.producer")
@@ -215,7 +207,7 @@ class Request:
 def _needed_no_election(execution: Execution) -> bool:
     """Whether a system that votes only during a failover, such as Sentinel, shows no candidate."""
     trace = execution.trace
-    if trace.run.other.get(LEADERS_SERVE) is not False:
+    if trace.run.marks.leaders_serve:
         return False
     has_elections = not trace.names.isdisjoint(("raft.become_candidate", "raft.become_leader"))
     return not has_elections and not any(account.not_understood for account in trace.accounts)
@@ -450,7 +442,7 @@ def _unmet_claims(
                 "the file lists this check as required, but this version of tracekit has no such check",
             )
             yield CheckResult(check=claim, required=True, reasons=(why,))
-        elif OWN_PROTOCOL in run.other:
+        elif run.marks.is_own_protocol:
             idle = {name for name, one in ran.items() if one.verdict is Verdict.NOT_APPLICABLE}
             if checks & applicable <= idle:
                 yield _ask_for_events(_nothing_examined(claim, checks, ran, execution), min(checks))

@@ -40,7 +40,7 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.origins.runner_tests import marked_test
 from tracekit.trace.provenance.accounts import DRAFTED, without_unread_fields
 from tracekit.trace.provenance.guesses import Guess
-from tracekit.trace.run import EXCERPT, Run
+from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 from tracekit.version import TOOL
@@ -449,7 +449,7 @@ def title(trace: Trace) -> str:
     description = ", ".join(parts)
     if subject := run.protocol or run.system:
         description = f"{subject}: {description}"
-    return f"excerpt, {description}" if EXCERPT in run.other else description
+    return f"excerpt, {description}" if run.marks.is_excerpt else description
 
 
 def _describe_size(trace: Trace) -> str:

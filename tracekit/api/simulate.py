@@ -20,7 +20,6 @@ from tracekit.results import Verdict
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import require_replaceable
 from tracekit.trace.parquet import write_parquet
-from tracekit.trace.run import OWN_PROTOCOL
 from tracekit.trace.trace import Trace
 
 
@@ -125,7 +124,7 @@ def try_seeds(
         trace = protocol.simulate(replace(simulation, seed=seed), progress)
         result = analyze(trace)
         events += len(trace)
-        if result.verdict is Verdict.UNKNOWN and OWN_PROTOCOL in trace.run.other:
+        if result.verdict is Verdict.UNKNOWN and trace.run.marks.is_own_protocol:
             undecided = undecided or (trace, result)
         elif result.exit_code:
             yield Search(trace, result, done, events)

@@ -23,7 +23,6 @@ from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.parquet import to_table
 from tracekit.trace.provenance.accounts import Account, TemplateUse, original_accounts
-from tracekit.trace.run import EXCERPT
 from tracekit.trace.schema import Type
 from tracekit.trace.trace import CSV_ESCAPED, Trace, csv_metadata_columns, metadata_of
 from tracekit.vocabulary import domain_fields
@@ -98,7 +97,7 @@ def _spell_metadata(trace: Trace) -> str:
     kept = {name: json.loads(metadata[name]) for name in names if name in metadata}
     if not any(kept.values()) and "tracekit.accounts" not in metadata:
         return ""
-    if "vclock" in trace or EXCERPT in trace.run.other:
+    if "vclock" in trace or trace.run.marks.is_excerpt:
         kept["tracekit.processes"] = json.loads(metadata["tracekit.processes"])
     accounts = [_without_examples(one).to_json() for one in original_accounts(trace.accounts)]
     return json.dumps({**kept, "tracekit.accounts": accounts}, separators=(",", ":"))

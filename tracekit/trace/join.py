@@ -24,7 +24,8 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_al
 from tracekit.trace.origins.subjects import joint_claims, joint_questions
 from tracekit.trace.provenance.accounts import about_whole_run, joint_accounts
 from tracekit.trace.provenance.guesses import SETTLED, joint_guesses
-from tracekit.trace.run import DECLARED, SEVERAL_TESTS, TEST, Run
+from tracekit.trace.provenance.marks import SEVERAL_TESTS, TEST
+from tracekit.trace.run import DECLARED, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
 from tracekit.trace.values.long_integers import keep_digits

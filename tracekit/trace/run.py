@@ -13,50 +13,7 @@ from tracekit.base.immutable import public_value
 from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.base.statements import Statement, Why, facts_of
 from tracekit.errors import TracekitError
-
-SAMPLED = "sampled"
-"""A key of `Run.other`. Its value says what shows that only some of the operations were
-recorded."""
-EXCERPT = "tracekit.excerpt"
-"""A key of `Run.other`. It marks the output of ``tracekit shrink``; see
-`tracekit.trace.origins.excerpt`."""
-TEST = "tracekit.test"
-"""A key of `Run.other`. It marks the run of a test; see `tracekit.trace.origins.runner_tests`."""
-SEVERAL_TESTS = "tracekit.tests"
-"""A key of `Run.other`. It marks a run whose tests may or may not share their servers; see
-`tracekit.trace.origins.several_tests`."""
-ONE_OF_SEVERAL = "tracekit.one_test"
-"""A key of `Run.other`. It marks one of those tests, whose events have their names in the whole
-run."""
-
-DESCRIBED = "tracekit.described"
-"""A key of `Run.other`. It marks a run of which only the lines that the user has described were
-read."""
-OWN_PROTOCOL = "tracekit.own_protocol"
-"""A key of `Run.other`. It marks a simulated run of a user's protocol, in which every claim must
-find something to examine."""
-PRINTED = "printed"
-"""A key of `Run.other`. If it is true, the events are what a program chose to print, as those of a
-described run are."""
-ONE_LINE_CALLS = "tracekit.one_line_calls"
-"""A key of `Run.other`. It marks a run in which a response that names its function is a whole call,
-and no sign of a lost request."""
-NO_TXN = "tracekit.no_txn"
-"""A key of `Run.other`. It marks a run whose votes and decisions name no transaction, and were all
-assigned to one."""
-UNLINKED = "tracekit.unlinked"
-"""A key of `Run.other`. It marks a log that awaits the others of its run; see
-`tracekit.inputs.read.descriptions.linking.run`."""
-
-ONLY_CHANGES = "tracekit.only_changes"
-"""A key of `Run.other`. It marks a run whose servers print their state only when it changes, so that
-a stalled one looks like an idle one."""
-
-AVAILABILITY = "availability"
-"""A key of `Run.other`. Its value is the share of calls that must succeed, from 0 to 1."""
-LEADERS_SERVE = "leaders_serve"
-"""A key of `Run.other`. If it is false, an election only chooses who runs a failover, so it says
-nothing about whether clients are served."""
+from tracekit.trace.provenance.marks import DESCRIBED, PRINTED, Marks
 
 NOT_READ_BACK = "the recording did not read back"
 """How an entry of `Run.unread` starts if it comes from ``tracekit record`` and not from a
@@ -172,6 +129,20 @@ class Run:
             for name, part in self.coverage.items()
             if not (part.get("start", True) and part.get("end", True))
         )
+
+    @property
+    def marks(self) -> Marks:
+        """What tracekit itself has noted in `other`."""
+        return Marks(self.other)
+
+    def with_mark(self, key: str, value: object = True) -> Run:
+        """The same run with one more entry in `other`."""
+        return replace(self, other={**self.other, key: value})
+
+    def without_marks(self, *keys: str) -> Run:
+        """The same run without some entries of `other`."""
+        kept = {key: value for key, value in self.other.items() if key not in keys}
+        return replace(self, other=kept)
 
     @property
     def is_described(self) -> bool:

@@ -34,15 +34,7 @@ from tracekit.trace.provenance.guesses import (
     in_every_reading,
 )
 from tracekit.trace.provenance.skip_codes import count_by_code, skip_code
-from tracekit.trace.run import (
-    DECLARED,
-    EXCERPT,
-    ONE_OF_SEVERAL,
-    OWN_PROTOCOL,
-    UNORDERED,
-    Run,
-    about_subjects,
-)
+from tracekit.trace.run import DECLARED, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 if TYPE_CHECKING:
@@ -426,7 +418,7 @@ class Trace:
     @property
     def run_seq(self) -> NDArray[np.int64]:
         """The numbers in the events' names. They differ from `seq` only in a piece of a run."""
-        is_piece = self.outline or EXCERPT in self.run.other or ONE_OF_SEVERAL in self.run.other
+        is_piece = self.outline or self.run.marks.is_excerpt or self.run.marks.is_one_of_several
         column = self.get(RUN_SEQ) if is_piece else None
         return self.seq if column is None else column.array
 
@@ -760,7 +752,7 @@ def without_record_keys(trace: Trace) -> Trace:
 
     In a user's own protocol, they are the fields of its messages, and stay.
     """
-    if OWN_PROTOCOL in trace.run.other:
+    if trace.run.marks.is_own_protocol:
         return trace
     kept = {name: one for name, one in trace.columns.items() if not name.startswith(RECORD_KEY)}
     return trace if len(kept) == len(trace.columns) else replace(trace, columns=kept)

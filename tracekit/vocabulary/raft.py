@@ -24,9 +24,6 @@ from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, late
 BY_POSITION = "member-at-index-"
 """Begins a `raft.vote` that gives only the candidate's position in the configuration."""
 
-COUNTS_FROM_ZERO = "tracekit.raft_counts_from_zero"
-"""A key of `Run.other`. If it is true, the first entry has index 0 in all `INDEXES`, and -1 means
-no entry. The trace keeps those numbers, and findings use them."""
 INDEXES = (
     "raft.commit",
     "raft.last_index",

@@ -18,7 +18,8 @@ from tracekit.cli.main import main
 from tracekit.explain.shrinking.aliases import Aliases
 from tracekit.monitors import Broken, Event, rule
 from tracekit.trace.builder import TraceBuilder
-from tracekit.trace.run import EXCERPT, Run
+from tracekit.trace.provenance.marks import EXCERPT
+from tracekit.trace.run import Run
 
 MS = 10**6
 NOISE = [

@@ -35,7 +35,7 @@ from tracekit.inputs.recognize.drafting import draft_by_kind
 from tracekit.inputs.whole.one_file import read_file, read_traces
 from tracekit.results import Verdict
 from tracekit.trace.provenance.guesses import guesses_among
-from tracekit.trace.run import UNLINKED
+from tracekit.trace.provenance.marks import UNLINKED
 from tracekit.trace.trace import Trace
 
 TEXT = """[text]

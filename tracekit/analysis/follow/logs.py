@@ -24,7 +24,7 @@ from tracekit.inputs.whole.runs import as_run, join_aligned
 from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.provenance.guesses import in_every_reading
-from tracekit.trace.run import SAMPLED
+from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import WEIGHT, SetAside, SetAsides, Trace
 

@@ -49,7 +49,8 @@ from tracekit.order.faults.episodes import FAULTS
 from tracekit.order.precedence.chronology import Chronology
 from tracekit.results import Verdict
 from tracekit.trace.columns import Column
-from tracekit.trace.run import AVAILABILITY, PROGRESS
+from tracekit.trace.provenance.marks import AVAILABILITY
+from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import Trace
 
 # Two searches are this many seconds apart, and this many times as long as one takes. Logs that have
@@ -255,8 +256,7 @@ class StallWatch:
         old = np.flatnonzero(run.columns[OLD].filled) if OLD in run else NO_ROWS
         run = without_columns(_without_rotated_numbers(run), [OLD, ROTATED])
         if is_growing or not has_all_events:  # The target is a share of all calls.
-            other = {key: value for key, value in run.run.other.items() if key != AVAILABILITY}
-            run = replace(run, run=replace(run.run, other=other))
+            run = replace(run, run=run.run.without_marks(AVAILABILITY))
 
         by_path = {MemoryPath.of_file(one.path, b""): one for one in self._lines.values()}
         files = LogFiles(replace(run, files=tuple(by_path), fingerprints=()))

@@ -15,7 +15,6 @@ from tracekit.analysis.parts.rows import stack, with_columns, without_columns
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
 from tracekit.trace.columns import from_arrow, matching
 from tracekit.trace.join import first_seqs, has_line_order
-from tracekit.trace.run import UNLINKED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import NAMES
@@ -27,7 +26,7 @@ the run."""
 
 def is_unlinked(log: Trace) -> bool:
     """Whether templates describe a log, so that its run must be linked."""
-    return UNLINKED in log.run.other
+    return log.run.marks.is_unlinked
 
 
 def as_one_log(rows: Trace) -> Trace:

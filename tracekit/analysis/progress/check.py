@@ -16,7 +16,7 @@ from tracekit.inputs.find.paths import STORED
 from tracekit.order.precedence.real_time import ordering_clock
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
 from tracekit.trace.provenance.accounts import DRAFTED, Account, has_other_lines
-from tracekit.trace.run import AVAILABILITY, ONLY_CHANGES, PROGRESS
+from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -50,7 +50,7 @@ def _with_stall_and_summary(result: RunResult, execution: Execution, is_asked: b
         result = with_summary(result, trace)  # The draft's own story may be wrong.
     if verdict is Verdict.VIOLATED and result.log_summary:
         result = replace(result, log_summary=result.log_summary.beside_violation())
-    if verdict is not Verdict.VIOLATED and ONLY_CHANGES in trace.run.other:
+    if verdict is not Verdict.VIOLATED and trace.run.marks.has_only_changes:
         result = _with_last_states(result, execution)
     return _with_node_logs(result, trace)
 
@@ -138,7 +138,7 @@ def _ends_well(execution: Execution) -> bool:
     """Whether a run plainly has nothing to find, so that it need not pay for the search."""
     trace = execution.trace
     protocols = {topic for topics in WORK_FOR.values() for topic in topics} - {"f"}
-    has_target = AVAILABILITY in trace.run.other
+    has_target = trace.run.marks.availability is not None
     if has_other_lines(trace.accounts) or has_target or protocols & execution.topics:
         return False
     is_success = trace.is_kind(Kind.OK)

@@ -14,7 +14,6 @@ from tracekit.base.words import listed
 from tracekit.checks.rules.work import Work, chronology_of
 from tracekit.trace.origins.runner_tests import PASSED, marked_test
 from tracekit.trace.provenance.accounts import has_other_lines, note_on_left_out_logs
-from tracekit.trace.run import ONLY_CHANGES
 from tracekit.trace.trace import has_several_logs
 
 
@@ -113,7 +112,7 @@ def find_missing_evidence(logs: Logs, works: Iterable[Work]) -> Iterator[Obstacl
     """Yields the reasons why the logs could not show a stall."""
     test = marked_test(logs.trace.run)
     has_passed = test is not None and test.verdict == PASSED
-    prints_only_changes = ONLY_CHANGES in logs.trace.run.other
+    prints_only_changes = logs.trace.run.marks.has_only_changes
     if prints_only_changes and not has_passed:
         yield SILENCE
     if unseen := _find_unseen(logs, works):

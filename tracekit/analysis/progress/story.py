@@ -20,7 +20,6 @@ from tracekit.base.words import count, duration, with_subjects
 from tracekit.checks.rules.work import NO_EVENT, OPEN
 from tracekit.english.activity import CAMPAIGNS, IN_VAIN, RECEIVES, TIMER
 from tracekit.trace.provenance.accounts import DRAFTED, NEAR_MISS, Account
-from tracekit.trace.run import ONLY_CHANGES
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -165,7 +164,7 @@ def tell_story(waits: Sequence[tuple[StallDoubt, Overdue]], logs: Logs) -> Stall
         and other.wait.missing != wait.missing
         and (wait.is_local or not other.wait.is_local)
     }
-    if ONLY_CHANGES in trace.run.other and wait.notes:
+    if trace.run.marks.has_only_changes and wait.notes:
         # Stalled servers print no states, so the time until the last line means nothing.
         summary, _ = notes.pop(0)
     else:

@@ -19,7 +19,6 @@ from tracekit.english.activity import TESTER_FAULT
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.faults.fault_periods import CONDITIONS
-from tracekit.trace.run import AVAILABILITY
 
 MAX_LOGS = 20
 """Silent servers are looked for in at most this many logs."""
@@ -78,8 +77,8 @@ def _find_death_in(log: RunLog) -> Stall | None:
 def find_missed_target(execution: Execution) -> Stall | None:
     """Finds a missed target for availability. As in Maelstrom, only successes count toward it."""
     trace = execution.trace
-    target = trace.run.other.get(AVAILABILITY)
-    if not isinstance(target, int | float):
+    target = trace.run.marks.availability
+    if target is None:
         return None
     calls = execution.operations
     failed = calls.row[calls.outcome != Outcome.OK]

@@ -54,13 +54,8 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.origins.excerpt import Mark
 from tracekit.trace.provenance.accounts import DRAFTED, Shape
-from tracekit.trace.provenance.guesses import (
-    ANY_FIELD,
-    PASS,
-    Guess,
-    guesses_among,
-)
-from tracekit.trace.run import NOT_READ_BACK, ONLY_CHANGES, SEVERAL_TESTS, SUBJECTS
+from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, Guess, guesses_among
+from tracekit.trace.run import NOT_READ_BACK, SUBJECTS
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 from tracekit.vocabulary.near_misses import misspellings
 
@@ -95,7 +90,7 @@ def weigh(
     named: the checks that the user has named in full.
     """
     trace = execution.trace
-    if SEVERAL_TESTS in trace.run.other:
+    if trace.run.marks.has_several_tests:
         from tracekit.analysis.verdicts.single_tests import judge_single_tests
 
         results, judge = judge_single_tests(results, execution, judge)
@@ -313,7 +308,7 @@ def _open_questions(
     """
     run = trace.run
     steps = ("answer the question in the mapping, and delete any line that asks it",)
-    if ONLY_CHANGES in run.other:  # State lines have no mapping.
+    if run.marks.has_only_changes:  # State lines have no mapping.
         steps = ("correct that, and run the test again",)
     elif (run.unsure or run.unread) and _is_drafted_table(trace):
         steps = (GIVE_VERBS,)

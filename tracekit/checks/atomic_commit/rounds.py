@@ -14,7 +14,6 @@ from tracekit.base.arrays import Int64, concat, unique
 from tracekit.base.statements import Assumed
 from tracekit.checks.atomic_commit.transactions import DECISION, VOTE, Acts, Transactions
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
-from tracekit.trace.run import NO_TXN
 
 ONE_TRANSACTION = Guess(
     Assumed.READER,
@@ -27,7 +26,7 @@ MARK_ROUNDS = "log each transaction's id, and mark it as {txn}"
 
 def guess_one_transaction(transactions: Transactions) -> Guess | None:
     """Returns that guess if it is needed. It has an alternative if the events suggest rounds."""
-    if NO_TXN not in transactions.trace.run.other:
+    if not transactions.trace.run.marks.has_no_txn:
         return None
     votes = transactions.done[VOTE]
     decisions = transactions.done[DECISION]

@@ -24,11 +24,7 @@ from tracekit.base.arrays import Bool, Int64, concat, difference, isin, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import listed
-from tracekit.checks.consistency.history import (
-    History,
-    history_of,
-    transactional,
-)
+from tracekit.checks.consistency.history import History, history_of, transactional
 from tracekit.checks.consistency.lost_lines import time_of_first_loss
 from tracekit.checks.consistency.missing_starts import find_one_line_calls
 from tracekit.checks.rules.gaps import Gaps, without_gaps
@@ -37,7 +33,6 @@ from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.join import first_seqs
-from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import SkipKind, Trace, has_several_logs
 
@@ -114,8 +109,8 @@ def doubts_of(execution: Execution) -> Doubts:
     skipped = gaps.skipped(_matters)
     if skipped and not _skipped_rows_are_halves(execution):
         missing.append((skipped, ALWAYS))
-    if sampled := trace.run.other.get(SAMPLED):
-        note(str(sampled))
+    if sampled := trace.run.marks.sampled:
+        note(sampled)
 
     # Logs that start late, end early, or are not there at all.
     late = [name for name in gaps.late_starts if name in clients]

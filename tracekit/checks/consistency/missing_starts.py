@@ -22,7 +22,6 @@ from tracekit.checks.rules.gaps import logging_of
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import BEGINNING, NEVER, overlapping
 from tracekit.results import CheckResult
-from tracekit.trace.run import ONE_LINE_CALLS
 
 if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
@@ -76,7 +75,7 @@ def find_one_line_calls(execution: Execution) -> Bool:
     f = operations.f
     if f is None or is_invoked.all() or not is_invoked.any():
         return ~is_invoked
-    if execution.trace.run.other.get(ONE_LINE_CALLS):
+    if execution.trace.run.marks.has_one_line_calls:
         return ~is_invoked & f.filled
     return f.filled & ~isin(f.array, f.array[is_invoked & f.filled])
 

@@ -16,7 +16,6 @@ from tracekit.checks.raft.hearsay import known_leaders
 from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE, Leaders, ServerStates
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.trace.run import LEADERS_SERVE
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import server
@@ -63,8 +62,8 @@ class Roles:
 
     @property
     def leaders_serve(self) -> bool:
-        """Whether the cluster needs its leader to serve clients; see `LEADERS_SERVE`."""
-        return self.view.trace.run.other.get(LEADERS_SERVE) is not False
+        """Whether the cluster needs its leader to serve clients."""
+        return self.view.trace.run.marks.leaders_serve
 
 
 def has_marks(trace: Trace) -> bool:

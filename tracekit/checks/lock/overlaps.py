@@ -11,7 +11,6 @@ from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.facts import Facts, expand_ranges
-from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import Kind
 
 MAX_PAIRS = 5_000_000
@@ -458,7 +457,7 @@ def certain(holdings: Holdings, result: Overlaps) -> Bool:
     vague = holdings.vague_ones
     if missing is None:
         return np.zeros(len(result), np.bool_)
-    if SAMPLED in holdings.locks.trace.run.other:  # One loss may stand for any number of events.
+    if holdings.locks.trace.run.marks.sampled:  # One loss may stand for any number of events.
         missing = max(missing, 2)
     clear = result[(result.apart == NO) & ~vague[result.holding] & ~vague[result.other]]
     ends = events[

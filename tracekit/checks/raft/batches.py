@@ -29,10 +29,9 @@ from tracekit.checks.rules.sections import Sections, SectionsDiffer, name_in_sec
 from tracekit.execution import Execution, Options
 from tracekit.history.empty_columns import is_empty
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
-from tracekit.trace.run import LEADERS_SERVE
+from tracekit.trace.provenance.marks import COUNTS_FROM_ZERO, LEADERS_SERVE
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
 MAX_CELLS = 4_000_000
 """The most rows times processes of a batch. Vector clocks and quorums have a cell for every process

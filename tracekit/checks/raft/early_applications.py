@@ -14,13 +14,12 @@ from tracekit.checks.rules.answers import NO, answer
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, never
 from tracekit.results import Violation
-from tracekit.trace.run import ONLY_CHANGES
 
 
 def find_early_applications(raft: Raft) -> Finding:
     """Returns the applications of an index that no server has committed and too few have reached."""
     run = raft.trace.run
-    has_all_states = ONLY_CHANGES in run.other and run.n == len(raft.trace.processes)
+    has_all_states = run.marks.has_only_changes and run.n == len(raft.trace.processes)
     if not has_all_states or raft.trace.has_other_parts or not len(raft.time_rank):
         return Finding(0)
 

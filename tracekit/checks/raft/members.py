@@ -48,7 +48,6 @@ from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.fields import is_recorded
 from tracekit.kernels.replication.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
 from tracekit.trace.columns import Column
-from tracekit.trace.run import ONLY_CHANGES
 
 
 class Configuration(NamedTuple):
@@ -275,7 +274,7 @@ class Members:
         by_after = _quorums(self.known, np.maximum(after, 0), did)
         by_before = _quorums(self.known, np.maximum(before, 0), did)
         answers = np.maximum(by_after, by_before)
-        if ONLY_CHANGES in self.raft.trace.run.other:
+        if self.raft.trace.run.marks.has_only_changes:
             earlier = self._used_for_pending_entries(at)
             by_earlier = _quorums(self.known, np.maximum(earlier, 0), did)
             answers = np.maximum(answers, np.where(earlier > 0, by_earlier, NO))

@@ -49,7 +49,7 @@ from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.trace.values.raft_entries import first_terms
-from tracekit.vocabulary.raft import COUNTS_FROM_ZERO, INDEXES
+from tracekit.vocabulary.raft import INDEXES
 
 NOBODY = NO_ROLE = -2
 """The process has certainly not voted; the recorded role does not exist in Raft."""
@@ -183,7 +183,7 @@ class ServerStates(Timeline):
     @property
     def shift(self) -> int:
         """What `numbers` adds to each index, so that the first entry is 1 as in the paper."""
-        return int(bool(self.trace.run.other.get(COUNTS_FROM_ZERO)))
+        return int(self.trace.run.marks.counts_from_zero)
 
     def numbers(self, column: str) -> Int64:
         """`Timeline.numbers`, with indexes that count from 1."""

@@ -54,7 +54,6 @@ from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution, transient
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.run import ONLY_CHANGES
 from tracekit.trace.schema import Kind
 from tracekit.trace.values.code_places import place_of
 
@@ -454,7 +453,9 @@ class Timeline:
 
         No two commands at an index could then differ, so comparing them would prove nothing.
         """
-        if ONLY_CHANGES in self.trace.run.other:  # No template can have mistaken one for the other.
+        if (
+            self.trace.run.marks.has_only_changes
+        ):  # No template can have mistaken one for the other.
             return ()
         commands = self.trace.get(command)
         indices = self.trace.get(index)
@@ -599,7 +600,7 @@ class Timeline:
         )
         others = tuple(self.event(at) for at in rivals if at != events[-1][0])
         # A log of state changes numbers its lines, so a missing one would have been noticed.
-        may_lack_line = missing and ONLY_CHANGES not in self.trace.run.other
+        may_lack_line = missing and not self.trace.run.marks.has_only_changes
         unless = f"One missing line would explain this: {missing}." if may_lack_line else ""
         return replace(violation, moment=picture, rivals=others, unless=unless)
 

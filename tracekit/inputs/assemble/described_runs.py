@@ -20,7 +20,7 @@ from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.rows.table import without_extensions
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
-from tracekit.trace.run import SEVERAL_TESTS, TEST, UNLINKED
+from tracekit.trace.provenance.marks import SEVERAL_TESTS, TEST
 from tracekit.trace.trace import Trace
 
 Origins = dict[Trace, tuple[str, ...]]
@@ -48,11 +48,11 @@ def group_described(
     doubtful: dict[int, Origins] = defaultdict(dict)
     for log, files in logs.items():
         if len(log):
-            by_number[_run_number(log)][log] = files
+            by_number[log.run.marks.run_number][log] = files
         elif doubts_of_near_misses(log):
-            doubtful[_run_number(log)][log] = files
+            doubtful[log.run.marks.run_number][log] = files
     runs = [own for number, own in doubtful.items() if by_number and number not in by_number]
-    unlinked = {files: log for log, files in logs.items() if _is_unlinked(log)}
+    unlinked = {files: log for log, files in logs.items() if log.run.marks.is_unlinked}
     are_folders_runs = not join and _have_same_series(logs)
     for number, alike in sorted(by_number.items()):
         with_events = set(alike.values())
@@ -62,7 +62,7 @@ def group_described(
         groups = _doubt_separation([own for folder in folders for own in group(folder)])
         for own in groups:
             beside = {files: log for files, log in silent.items() if _is_beside(files, own, groups)}
-            model = next(filter(_is_unlinked, own), None)
+            model = next((log for log in own if log.run.marks.is_unlinked), None)
             others = {_without_events(log, model or log): files for files, log in beside.items()}
             runs.append(
                 _doubt_numbering(own | others) if number or len(by_number) > 1 else own | others
@@ -72,14 +72,14 @@ def group_described(
 
 def _is_split_at_tests(log: Trace) -> bool:
     """Whether a log has a number that no `new-run` line gave it. It means nothing in other files."""
-    return _run_number(log) > 0 and not any(map(_count_starts, log.accounts))
+    return log.run.marks.run_number > 0 and not any(map(_count_starts, log.accounts))
 
 
 def _are_whole_outputs(logs: Origins) -> bool:
     """Whether each file with events is the output of some tests, with servers of the same names."""
     processes: dict[tuple[str, ...], set[str]] = defaultdict(set)
     for log in filter(len, logs):
-        if TEST not in log.run.other:
+        if not log.run.marks.is_test:
             return False
         processes[logs[log]].update(log.processes)
     names = [name for own in processes.values() for name in own]
@@ -125,7 +125,7 @@ def _doubt_separation(runs: list[Origins]) -> list[Origins]:
 
     That is surely right if they follow each other, or if their names show that they are runs.
     """
-    are_tests = all(TEST in log.run.other for run in runs for log in run)
+    are_tests = all(log.run.marks.is_test for run in runs for log in run)
     if len(runs) < 2 or are_tests or _are_named_like_runs(runs):
         return runs
     periods = [_period(run) for run in runs]
@@ -178,14 +178,6 @@ def _with_guess(logs: Origins, guess: Guess) -> Origins:
     return {replace(log, inferred=(*log.inferred, guess)): files for log, files in logs.items()}
 
 
-def _is_unlinked(log: Trace) -> bool:
-    return UNLINKED in log.run.other
-
-
-def _run_number(log: Trace) -> int:
-    return int(log.run.other[UNLINKED]["run"]) if _is_unlinked(log) else 0
-
-
 def _is_beside(files: Sequence[str], run: Origins, runs: Sequence[Origins]) -> bool:
     """Whether no other run has a log that is nearer to a file in the tree of folders."""
     if not files:
@@ -204,11 +196,10 @@ def _is_beside(files: Sequence[str], run: Origins, runs: Sequence[Origins]) -> b
 
 
 def _without_events(log: Trace, model: Trace) -> Trace:
-    marks = {
-        key: value for key, value in model.run.other.items() if key not in (TEST, SEVERAL_TESTS)
-    }
-    run = replace(log.run, claims=(), other=marks)
-    doubts = doubts_of_near_misses(log) if _run_number(log) == _run_number(model) else ()
+    run = replace(log.run, claims=(), other=model.run.other).without_marks(TEST, SEVERAL_TESTS)
+    doubts = (
+        doubts_of_near_misses(log) if log.run.marks.run_number == model.run.marks.run_number else ()
+    )
     return replace(log.select(slice(0)), columns={}, run=run, inferred=doubts, kept=None)
 
 

@@ -15,7 +15,6 @@ from tracekit.trace.building.vectors import UNNAMED, describes_components
 from tracekit.trace.join import first_seqs
 from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
-from tracekit.trace.run import UNLINKED
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
@@ -130,7 +129,7 @@ def is_mapped(log: Trace) -> bool:
     """Whether it is a program's own log, which a mapping has read."""
     from tracekit.inputs.read.mappings.shipped import FORMATS
 
-    if UNLINKED in log.run.other or any(names_file(one.reader) for one in log.accounts):
+    if log.run.marks.is_unlinked or any(names_file(one.reader) for one in log.accounts):
         return True
     shipped = {format.name for format in FORMATS}
     return any(
@@ -189,7 +188,7 @@ def _are_contemporary(*logs: Trace) -> bool:
 
     No log may end long before another begins.
     """
-    if all(UNLINKED in log.run.other for log in logs):  # Their few events may well be hours apart.
+    if all(log.run.marks.is_unlinked for log in logs):  # Their few events may well be hours apart.
         return True
     # A draft's claims declare nothing. But a log without times would lose the order of its lines in
     # a join.

@@ -28,7 +28,6 @@ from tracekit.trace.building.vectors import require_room
 from tracekit.trace.columns import Column
 from tracekit.trace.join import first_seqs, has_line_order
 from tracekit.trace.provenance.accounts import DRAFTED
-from tracekit.trace.run import EXCERPT
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
 
@@ -110,7 +109,7 @@ def members_of(logs: Mapping[str, Trace]) -> list[Member]:
     plain = {
         path: log
         for path, log in logs.items()
-        if "time_ns" in log and not (log.fragment or "span.id" in log or EXCERPT in log.run.other)
+        if "time_ns" in log and not (log.fragment or "span.id" in log or log.run.marks.is_excerpt)
     }
     aligned = zip(plain, on_nearest_days(list(plain.values())), strict=True)
     members = [

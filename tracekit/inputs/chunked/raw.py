@@ -16,7 +16,7 @@ from tracekit.inputs.parse.lines import offsets_of
 from tracekit.trace.columns import Column
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import with_evidence
-from tracekit.trace.run import SAMPLED
+from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.trace import SetAsides, Trace
 
 

@@ -15,7 +15,7 @@ from tracekit.inputs.read.accounts.ledger import MAX_SHAPES
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally, tally_of
 from tracekit.trace.provenance.accounts import UNMATCHED, Account, Shape, TemplateUse, joint_uses
 from tracekit.trace.provenance.guesses import ANY_FIELD, DRAFT, Alternative, Guess
-from tracekit.trace.run import SAMPLED
+from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.trace import NO_EVENT, SetAside, SetAsides, Trace
 
 SO_FAR = "so_far"
@@ -94,10 +94,10 @@ class Totals:
             for one in self.accounts
         )
 
-        self.sampled = self.sampled or chunk.run.other.get(SAMPLED)
+        self.sampled = self.sampled or chunk.run.marks.sampled or None
         run = chunk.run
         if self.sampled:
-            run = replace(run, other={**run.other, SAMPLED: self.sampled})
+            run = run.with_mark(SAMPLED, self.sampled)
         return replace(
             chunk,
             set_aside=self.set_aside,

@@ -42,16 +42,10 @@ from tracekit.inputs.recognize.choice import (
 from tracekit.inputs.recognize.choose_reader import mapping_for, validate_choice
 from tracekit.inputs.recognize.detection import is_trace, recognise
 from tracekit.inputs.recognize.drafting import logs_in
-from tracekit.inputs.whole.one_log import (
-    read_log,
-    recorded_fields,
-    skipped_rows,
-    try_each,
-)
+from tracekit.inputs.whole.one_log import read_log, recorded_fields, skipped_rows, try_each
 from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_parquet
 from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, TemplateUse
-from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import find_field
 
@@ -126,7 +120,7 @@ def read_file(
         traces = read(file)
 
     logs = [with_missing_parts(in_vector_order(trace), source) for trace in traces]
-    if logs and UNLINKED in logs[0].run.other:
+    if logs and logs[0].run.marks.is_unlinked:
         return _finish_described(file, logs, choices)
     return logs
 
@@ -285,5 +279,5 @@ def read_with_best_choice(
 
 def _rank(traces: Sequence[Trace]) -> tuple[bool, int, int]:
     """Templates that match nothing skip nothing either."""
-    is_unmatched = all(UNLINKED in trace.run.other and not len(trace) for trace in traces)
+    is_unmatched = all(trace.run.marks.is_unlinked and not len(trace) for trace in traces)
     return is_unmatched, skipped_rows(traces), -recorded_fields(traces)

@@ -36,7 +36,6 @@ from tracekit.trace.files.output import same_file
 from tracekit.trace.origins.runner_tests import marked_test
 from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED
 from tracekit.trace.provenance.fingerprints import take_fingerprint
-from tracekit.trace.run import EXCERPT, SEVERAL_TESTS, UNLINKED
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -286,7 +285,7 @@ def unjoined_logs(runs: Origins, config: Config) -> list[str]:
         files[0]: trace.processes[0]
         for trace, files in runs.items()
         if len(trace.processes) == 1
-        and EXCERPT not in trace.run.other
+        and not trace.run.marks.is_excerpt
         and config.settings(files[0]).join is None
     }
     are_distinct = len(set(processes.values())) == len(processes)
@@ -400,7 +399,7 @@ def _may_skip(
 
 def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
     """The logs of each run."""
-    if join is not False and any(UNLINKED in log.run.other for log in logs):
+    if join is not False and any(log.run.marks.is_unlinked for log in logs):
         from tracekit.inputs.assemble.described_runs import group_described
 
         return group_described(
@@ -412,7 +411,7 @@ def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]
 def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
     if join is False or len(logs) < 2:
         return [{log: files} for log, files in logs.items()]
-    excerpts = {log: files for log, files in logs.items() if EXCERPT in log.run.other}
+    excerpts = {log: files for log, files in logs.items() if log.run.marks.is_excerpt}
     if excerpts and not join:
         others = {log: files for log, files in logs.items() if log not in excerpts}
         return _group(others, join, merge_spans) + _group(excerpts, False, merge_spans)
@@ -445,7 +444,7 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
             continue
         (log,) = logs
         files = _files_of(logs)
-        if len(files) == 1 and EXCERPT not in log.run.other:
+        if len(files) == 1 and not log.run.marks.is_excerpt:
             by_folder[Path(files[0]).absolute().parent].append(number)
 
     everywhere = [number for numbers in by_folder.values() for number in numbers]
@@ -501,7 +500,7 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
 
         run = as_one_test(run)
     finished = _finish(run, settings, complete)
-    if UNLINKED in run.run.other and SEVERAL_TESTS in run.run.other:
+    if run.run.marks.is_unlinked and run.run.marks.has_several_tests:
         return replace(finished, link_anew=partial(_finish, run, settings, complete))
     return finished
 
@@ -510,7 +509,7 @@ def _finish(
     run: Trace, settings: Settings, complete: bool, change: Callable[[Trace], Trace] | None = None
 ) -> Trace:
     run = change(run) if change else run
-    if UNLINKED in run.run.other:
+    if run.run.marks.is_unlinked:
         from tracekit.inputs.assemble.linking import finish_run
 
         run = finish_run(run)

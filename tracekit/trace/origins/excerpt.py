@@ -14,7 +14,8 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
 from tracekit.trace.columns import Column
-from tracekit.trace.run import EXCERPT, Run
+from tracekit.trace.provenance.marks import EXCERPT
+from tracekit.trace.run import Run
 from tracekit.trace.trace import RUN_SEQ, Trace
 
 
@@ -92,7 +93,7 @@ class Mark:
             name: list(value) if isinstance(value, tuple) else value
             for name, value in values.items()
         }
-        return replace(run, other={**run.other, EXCERPT: plain})
+        return run.with_mark(EXCERPT, plain)
 
 
 def _is_count(value: Any) -> bool:
@@ -123,7 +124,7 @@ def mark_of(trace: Trace) -> Mark | None:
 
     Raises TracekitError TK107 if it is damaged.
     """
-    if EXCERPT not in trace.run.other:
+    if not trace.run.marks.is_excerpt:
         return None
     raw = trace.run.other[EXCERPT]
     known = {"check": None, "anomaly": None} | {

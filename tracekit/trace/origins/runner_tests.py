@@ -8,7 +8,8 @@ from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count
-from tracekit.trace.run import TEST, Run
+from tracekit.trace.provenance.marks import TEST
+from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 PASSED = "passed"
@@ -62,7 +63,7 @@ def keep_failure(whole: RunnerTest, parts: list[RunnerTest]) -> list[RunnerTest]
 
 def mark_test(trace: Trace, test: RunnerTest) -> Trace:
     """Returns a trace that is marked as the run of a test. It must already have its accounts."""
-    run = replace(trace.run, other={**trace.run.other, TEST: asdict(test)})
+    run = trace.run.with_mark(TEST, asdict(test))
     bounds = (test.first_line, test.last_line + 1)
     accounts = tuple(replace(account, run_bounds=bounds) for account in trace.accounts)
     return replace(trace, run=run, accounts=accounts)

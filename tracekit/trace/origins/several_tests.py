@@ -23,7 +23,8 @@ from tracekit.trace.origins.runner_tests import (
     parse_test,
 )
 from tracekit.trace.provenance.guesses import SHARED_SERVERS, guesses_among, in_every_reading
-from tracekit.trace.run import ONE_OF_SEVERAL, SEVERAL_TESTS, Run
+from tracekit.trace.provenance.marks import ONE_OF_SEVERAL, SEVERAL_TESTS
+from tracekit.trace.run import Run
 from tracekit.trace.trace import RUN_SEQ, WEIGHT, Trace
 
 LINE_BITS = 40
@@ -58,7 +59,7 @@ class SeveralTests:
             "parents": self.parents.tolist(),
             "stretches": stretches.tolist(),
         }
-        return _with_marks(trace, {**trace.run.other, SEVERAL_TESTS: plain})
+        return replace(trace, run=trace.run.with_mark(SEVERAL_TESTS, plain))
 
 
 def marked_tests(run: Run) -> SeveralTests | None:
@@ -122,7 +123,7 @@ def with_names_from(whole: Trace, part: Trace) -> Trace:
     positions = np.searchsorted(known[order], places) + _count_within(places, part.seq)
     numbers = whole.run_seq[order[np.minimum(positions, len(order) - 1)]]
     part = replace(part, columns={**part.columns, RUN_SEQ: Column(numbers)})
-    return _with_marks(part, {**part.run.other, ONE_OF_SEVERAL: True})
+    return replace(part, run=part.run.with_mark(ONE_OF_SEVERAL))
 
 
 def _get_lines(trace: Trace) -> Int64:
@@ -154,11 +155,7 @@ def split_into_tests(trace: Trace) -> list[Trace]:
 
 def as_one_test(trace: Trace) -> Trace:
     """Returns a run whose tests are known to share their servers."""
-    marks = {key: mark for key, mark in trace.run.other.items() if key != SEVERAL_TESTS}
+    run = trace.run.without_marks(SEVERAL_TESTS)
     settled = [guess for guess in guesses_among(trace.inferred) if guess.chosen == SHARED_SERVERS]
     inferred = tuple(phrase for phrase in trace.inferred if phrase not in settled)
-    return _with_marks(replace(trace, inferred=inferred, link_anew=None), marks)
-
-
-def _with_marks(trace: Trace, marks: dict[str, object]) -> Trace:
-    return replace(trace, run=replace(trace.run, other=marks))
+    return replace(trace, run=run, inferred=inferred, link_anew=None)

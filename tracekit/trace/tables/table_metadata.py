@@ -18,7 +18,7 @@ import pyarrow as pa
 from tracekit.errors import TracekitError
 from tracekit.trace.building.cell_types import as_integers
 from tracekit.trace.columns import AnyColumn, Column
-from tracekit.trace.run import SAMPLED
+from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import FILTERED, ROW_COUNT, SetAsides, Trace
 

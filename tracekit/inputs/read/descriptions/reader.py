@@ -51,7 +51,6 @@ from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 
 Reread = Callable[..., list[Trace]]
@@ -271,13 +270,13 @@ def _rebuild(
     events: Events,
 ) -> Trace:
     """Returns a run with other events, without reading its file again."""
-    other = build_run(path, events, translator, new_guesses(), trace.run.other[UNLINKED]["run"])
+    other = build_run(path, events, translator, new_guesses(), trace.run.marks.run_number)
     return replace(other, accounts=trace.accounts, set_aside=trace.set_aside)
 
 
 def _with_run_bounds(traces: Sequence[Trace], log: DescribedLog, runs: Int64) -> list[Trace]:
     """Tells each run which of the log's lines are its own."""
-    numbers = [*(trace.run.other[UNLINKED]["run"] for trace in traces), int(runs.max()) + 1]
+    numbers = [*(trace.run.marks.run_number for trace in traces), int(runs.max()) + 1]
     firsts = np.searchsorted(np.maximum.accumulate(runs), np.arange(numbers[-1] + 1))
     starts = concat(log.numbers, log.numbers[-1] + 1)[firsts].tolist()
     bounded = []
@@ -291,7 +290,7 @@ def _with_run_bounds(traces: Sequence[Trace], log: DescribedLog, runs: Int64) ->
 def _read_one(read: Reread, number: int, mapping: MappingFile, **text: bytes) -> Trace:
     """Returns the run that so many `new-run` lines precede."""
     traces = read(replace(mapping, events=()), **text)
-    return min(traces, key=lambda trace: abs(trace.run.other[UNLINKED]["run"] - number))
+    return min(traces, key=lambda trace: abs(trace.run.marks.run_number - number))
 
 
 def _read_longer(read: Reread, number: int, mapping: MappingFile, longer: Longer) -> Trace:

@@ -43,7 +43,8 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.order.precedence.real_time import break_ties
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.join import without_line_order
-from tracekit.trace.run import DESCRIBED, NO_TXN, ONE_LINE_CALLS, UNLINKED, Run
+from tracekit.trace.provenance.marks import DESCRIBED, NO_TXN, ONE_LINE_CALLS, UNLINKED
+from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM

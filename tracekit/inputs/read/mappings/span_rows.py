@@ -30,7 +30,7 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.join import join
 from tracekit.trace.parquet import MAGIC, read_parquet
-from tracekit.trace.run import SAMPLED
+from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.trace import Trace
 
 READERS = (otlp_json.FORMAT, otlp_protobuf.FORMAT, jaeger_json.FORMAT, zipkin.FORMAT)
@@ -78,7 +78,7 @@ def with_span_rows(
 
     trace = close_account(apply(table, ledger), table, mapping, ledger)
     if why := why_incomplete(spans):
-        trace = replace(trace, run=replace(trace.run, other={**trace.run.other, SAMPLED: why}))
+        trace = replace(trace, run=trace.run.with_mark(SAMPLED, why))
     else:
         trace = replace(trace, inferred=(*trace.inferred, "no span was dropped by sampling"))
 

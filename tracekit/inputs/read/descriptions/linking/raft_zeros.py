@@ -14,9 +14,9 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.provenance.guesses import Alternative, Guess
+from tracekit.trace.provenance.marks import COUNTS_FROM_ZERO
 from tracekit.trace.trace import Trace
 from tracekit.trace.values.raft_entries import first_terms
-from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
 VOTE = "raft.vote"
 
@@ -36,7 +36,7 @@ def declare_first_index(trace: Trace) -> Trace:
     _, firsts = np.unique(trace.process[rows], return_index=True)
     if not (index.array[rows[firsts]] == 0).any():
         return trace
-    return replace(trace, run=replace(trace.run, other={**trace.run.other, COUNTS_FROM_ZERO: True}))
+    return replace(trace, run=trace.run.with_mark(COUNTS_FROM_ZERO))
 
 
 def _is_after_term_zero(trace: Trace) -> Bool:

@@ -16,11 +16,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.doubts.cut_values import settle_cut_values
 from tracekit.inputs.read.descriptions.doubts.shorter_messages import without_shorter_messages
 from tracekit.inputs.read.descriptions.doubts.statuses import settle_statuses
-from tracekit.inputs.read.descriptions.linking.names import (
-    number_of,
-    pattern_of,
-    resolve_names,
-)
+from tracekit.inputs.read.descriptions.linking.names import number_of, pattern_of, resolve_names
 from tracekit.inputs.read.descriptions.linking.raft_zeros import (
     declare_first_index,
     doubt_votes_for_zero,
@@ -34,7 +30,7 @@ from tracekit.inputs.read.mappings.events.placeholders import drop_placeholders
 from tracekit.trace.columns import Column, from_arrow
 from tracekit.trace.join import as_log, first_seqs, has_line_order, without_line_order
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess, in_every_reading
-from tracekit.trace.run import UNLINKED
+from tracekit.trace.provenance.marks import UNLINKED
 from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import NAMES
@@ -54,13 +50,11 @@ def _link(trace: Trace) -> Trace:
 
     # Joining has taken each unresolved name for a process without a log.
     coverage = {name: ends for name, ends in trace.run.coverage.items() if name in active}
-    other = {key: value for key, value in trace.run.other.items() if key != UNLINKED}
     inferred = tuple(
         phrase for phrase in trace.inferred if facts_of(phrase).get("about") != "coverage"
     )
-    trace = replace(
-        trace, run=replace(trace.run, other=other, coverage=coverage), inferred=inferred
-    )
+    run = replace(trace.run.without_marks(UNLINKED), coverage=coverage)
+    trace = replace(trace, run=run, inferred=inferred)
     known = {*trace.processes, *facts["processes"]} - {NEMESIS}
     trace = _resolve_names(trace, known)
     _refuse_strange_candidates(trace, known)

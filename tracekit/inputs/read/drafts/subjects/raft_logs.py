@@ -26,7 +26,7 @@ from tracekit.inputs.read.drafts.log_columns import PRINTED, LogColumns, Source,
 from tracekit.inputs.read.drafts.subjects.labels import DROP, is_request
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.tables.table import parse_embedded
-from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
+from tracekit.trace.provenance.marks import COUNTS_FROM_ZERO
 
 WRITES = ("propose", "entry")
 SOME = 0.3

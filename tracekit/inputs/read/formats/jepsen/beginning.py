@@ -19,7 +19,7 @@ from tracekit.history.operations import NEVER, Operations, Outcome, operations_o
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.trace.columns import Column, ListColumn, numbers_of, texts_of
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess, guesses_among
-from tracekit.trace.run import SAMPLED
+from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -71,8 +71,8 @@ def with_ellipses(trace: Trace, lines: Int64) -> Trace:
     """Declares that operations are left out at the ellipses on some lines."""
     if not len(lines):
         return trace
-    other = {**trace.run.other, SAMPLED: f"operations are left out at line {lines[0]}"}
-    return replace(trace, run=replace(trace.run, other=other))
+    why = f"operations are left out at line {lines[0]}"
+    return replace(trace, run=trace.run.with_mark(SAMPLED, why))
 
 
 def with_beginning(trace: Trace, start: Start) -> Trace:

@@ -27,7 +27,7 @@ from tracekit.inputs.read.formats.jepsen.beginning import (
     with_beginning,
     with_fresh_keys,
 )
-from tracekit.trace.run import AVAILABILITY
+from tracekit.trace.provenance.marks import AVAILABILITY
 from tracekit.trace.trace import Trace
 
 LOG = "jepsen.log"
@@ -106,8 +106,7 @@ def _with_availability(trace: Trace, test: str) -> Trace:
     target = "".join(_option(test, "availability")).replace("total", "1")
     if not re.fullmatch(r"[01]|[01]?\.\d+", target):
         return trace
-    other = {**trace.run.other, AVAILABILITY: float(target)}
-    return replace(trace, run=replace(trace.run, other=other))
+    return replace(trace, run=trace.run.with_mark(AVAILABILITY, float(target)))
 
 
 def log_beside(history: Path) -> Path | None:

@@ -36,7 +36,8 @@ from tracekit.inputs.read.formats.raft_states.lives import (
 )
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.origins.runner_tests import PASSED, RunnerTest, mark_test, merge_tests
-from tracekit.trace.run import ONLY_CHANGES, Run
+from tracekit.trace.provenance.marks import ONLY_CHANGES
+from tracekit.trace.run import Run
 from tracekit.trace.trace import TORN, Trace
 
 NAME = "raft-states"

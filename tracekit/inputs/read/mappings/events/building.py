@@ -27,17 +27,9 @@ from tracekit.inputs.read.tables.cells import are_decimals, as_appended_values, 
 from tracekit.trace.building.assemble import assemble
 from tracekit.trace.building.printed import clocks_as_arrow
 from tracekit.trace.building.vectors import VECTORS
-from tracekit.trace.columns import (
-    AnyColumn,
-    Column,
-    from_arrow,
-    from_values,
-    matching,
-    numbers_of,
-)
+from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching, numbers_of
 from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import index_from_line_order
-from tracekit.trace.run import PRINTED
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import LABEL, OUTCOME_WORD, RECORD_KEY, Trace
 from tracekit.vocabulary import domain_fields
@@ -91,7 +83,7 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         is_part=guesses.scope.is_chunked,
         guessed=processes,
     )
-    if mapping.run.other.get(PRINTED) and not mapping.lines:  # Lines wait for the whole run.
+    if mapping.run.is_printed and not mapping.lines:  # Lines wait for the whole run.
         from tracekit.inputs.read.mappings.events.placeholders import drop_placeholders
 
         trace = drop_placeholders(trace)

@@ -9,7 +9,6 @@ import pyarrow.compute as pc
 from tracekit.trace.columns import Column, from_arrow
 from tracekit.trace.trace import Trace
 from tracekit.trace.values.raft_entries import first_terms
-from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
 ENTRY_LISTS = {"raft.entry_terms", "raft.entry_digests", "raft.entry_configurations"}
 
@@ -17,7 +16,7 @@ ENTRY_LISTS = {"raft.entry_terms", "raft.entry_digests", "raft.entry_configurati
 def drop_placeholders(trace: Trace) -> Trace:
     """Starts at index 1 the whole logs that are printed with a placeholder, as in ``[0, 1, 1]``."""
     index = trace.get("raft.log_from")
-    if index is None or index.texts is not None or trace.run.other.get(COUNTS_FROM_ZERO):
+    if index is None or index.texts is not None or trace.run.marks.counts_from_zero:
         return trace
     has_placeholder = index.filled & (index.array == 0) & (first_terms(trace) == 0)
     has_placeholder &= ~trace.named("raft.store", "raft.propose")
