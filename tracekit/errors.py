@@ -9,8 +9,11 @@ TK4xx simulation, TK5xx recording real systems.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from enum import StrEnum
+
+WORD = r"[^\W\d_]+|\d+"
 
 
 class ErrorKind(StrEnum):
@@ -92,14 +95,27 @@ class TracekitError(Exception):
 
 
 def nearest(name: str, known: Iterable[str], count: int = 3) -> list[str]:
-    """The known names closest to a mistyped one, best first. Substrings count as close."""
-    import difflib
+    """Returns the known names that a mistyped one may mean, best first."""
+    from difflib import get_close_matches
 
-    candidates = sorted(known)
-    close = difflib.get_close_matches(name, candidates, n=count, cutoff=0.5)
-    inside = [
-        k
-        for k in candidates
-        if name and (name in k or k.rpartition(".")[2] in name) and k not in close
-    ]
-    return (close + inside)[:count]
+    words = re.findall(WORD, name.lower())
+    shared = {other: sum(_has_word(other, word) for word in words) for other in known}
+    most = max(shared.values(), default=0)
+    related = {other for other in shared if most and shared[other] == most}
+    # A word that many names have, as `raft` in `raft.liveness`, singles out none of them.
+    limit = 3 if most < len(words) else 10
+    if len(related) > limit:
+        related.clear()
+    related.update(get_close_matches(name, shared, cutoff=0.9))
+    return get_close_matches(name, related, count, cutoff=0)
+
+
+def _has_word(name: str, word: str) -> bool:
+    """Whether a name has a word, apart from a slip, or its long form, as `receive` for `recv`."""
+    from difflib import get_close_matches
+
+    own_words = [own for own in re.findall(WORD, name.lower()) if own[0] == word[0]]
+    long_form = word[:2] + "[aeiou]*".join(word[2:])
+    is_abbreviation = len(word) > 2 and any(re.match(long_form, own) for own in own_words)
+    cutoff = 0.75 if len(word) <= 4 else 0.8  # One slip is a quarter of a short word.
+    return is_abbreviation or bool(get_close_matches(word, own_words, cutoff=cutoff))

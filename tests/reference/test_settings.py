@@ -36,7 +36,7 @@ def test_the_catalog_is_installed() -> None:
         ({"nodes": 0}, "TK401", "1 or more"),
         ({"network": "asink"}, "TK402", "async"),
         ({"faults": ("crahs",)}, "TK403", "did you mean: crash"),
-        ({"mutant": "vote-twize"}, "TK404", "did you mean: vote-twice, vote-without-log-check"),
+        ({"mutant": "vote-twize"}, "TK404", "did you mean: vote-twice"),
         ({"mutant": ""}, "TK404", "vote-twice"),
         ({"clients": 0}, "TK405", "0 clients"),
         ({"operations": -1}, "TK405", "-1 operations"),

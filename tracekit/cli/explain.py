@@ -80,7 +80,7 @@ def _search_results(phrase: str, quotations: dict[str, str]) -> str:
     """Lists the best pages, each as the command that opens it and a line with the phrase."""
     lines = [f'No topic is named "{phrase}", but the manual mentions it.']
     # A misspelled name may also be a word of the text, as "verdict" is for "verdicts".
-    if near := _similar_names(phrase):
+    if near := nearest(phrase, completion.pages()):
         lines.append(f"did you mean: {', '.join(near)}")
     for page in list(quotations)[:MAX_RESULTS]:
         opening = shell.command("explain", _shortest_name(page))
@@ -88,19 +88,6 @@ def _search_results(phrase: str, quotations: dict[str, str]) -> str:
     if len(quotations) > MAX_RESULTS:
         lines += ["", f"These are the best {MAX_RESULTS} of {len(quotations)} pages."]
     return "\n".join(lines)
-
-
-def _similar_names(phrase: str) -> list[str]:
-    """Returns the topics that are spelled almost like the phrase, with or without their family."""
-    import difflib  # ``tracekit --help`` imports this file too.
-
-    spellings = {
-        spelling: name
-        for name in completion.pages()
-        for spelling in (name, name.rpartition(".")[2])
-    }
-    close = difflib.get_close_matches(phrase.lower(), spellings, cutoff=0.75)
-    return list(dict.fromkeys(spellings[spelling] for spelling in close))
 
 
 def _topics() -> str:

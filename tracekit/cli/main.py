@@ -207,7 +207,9 @@ def _with_pointer(error: click.ClickException, arguments: Sequence[str]) -> clic
         return error
     if pointer := point_to_option([error.option_name], arguments, tracekit_command):
         return click.UsageError(f"No such option {error.option_name}; {pointer}", error.ctx)
-    return error
+    # click's own suggestions include unrelated words, such as --budget for --debug.
+    near = nearest(error.option_name, error.possibilities or ())
+    return click.NoSuchOption(error.option_name, possibilities=near, ctx=error.ctx)
 
 
 def _drop_output() -> None:

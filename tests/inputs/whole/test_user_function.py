@@ -98,7 +98,7 @@ def test_one_dictionary_may_be_yielded_again():
         ("yield {'term': 1}", "neither a `verb`"),
         ("yield {'verb': 'crash'}; yield {'process': 'a', 'kind': 'crash'}", "unlike the first"),
         ("yield {'verb': 'event', 'x': object()}", "unusable value"),
-        ("yield {'verb': 'leeder'}", "did you mean leader"),
+        ("yield {'verb': 'leeder'}", "did you mean: leader"),
         ("yield {'verb': 'leader'}", "needs the field `term`"),
         ("yield {'verb': 'leader', 'term': 'x'}", "out.json record:1"),
         ("yield {'verb': 'crash', 'process': None}", "needs the field `process`"),

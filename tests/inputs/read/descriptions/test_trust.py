@@ -26,7 +26,7 @@ WON = "won {term} => leader"
 @pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize(("log", "lines", "phrases"), [
     ("a", ["a leads"], ["TK211", "TEMPLATE => VERB"]),
-    ("a", ["a => leeder"], ["unknown verb `leeder`", "did you mean leader"]),
+    ("a", ["a => leeder"], ["unknown verb `leeder`", "did you mean: leader"]),
     ("a", ["a => paxos.learned"], ["paxos.learn,"]),
     ("a", ["{process} leads => leader"], ["needs the field `term`", "header"]),
     ("a", ["{proces} won {term} => leader"], ["no field `proces`", "write `process`"]),

@@ -345,8 +345,9 @@ class Description:
         for name in sorted(given):
             domain = find_vocabulary(name.partition(".")[0]) if "." in name else None
             if domain and not find_field(name):
-                near = nearest(name, [field.name for field in domain.fields])
-                raise invalid_line(f"unknown field `{name}`", line.at, want=", ".join(near))
+                known = [field.name for field in domain.fields]
+                want = ", ".join(nearest(name, known) or known)
+                raise invalid_line(f"unknown field `{name}`", line.at, want=want)
             if not self.is_read(name, self.events) and (meant := near_miss(name, lacking)):
                 advice = f"write `{meant}`, or choose a less similar name"
                 raise invalid_line(f"`{clause.name}` has no field `{name}`", line.at, help=advice)

@@ -12,13 +12,14 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
 from tracekit.base.words import clean, shorten
 from tracekit.english.outcomes import Meaning
-from tracekit.errors import TracekitError, nearest
+from tracekit.errors import TracekitError
 from tracekit.inputs.open.escape_codes import SEQUENCE
 from tracekit.inputs.read.language.verbs import (
     DIRECTIVES,
     IGNORE,
     describe_verbs,
     find_verb,
+    suggest_verbs,
     verb_names,
 )
 from tracekit.trace.provenance.accounts import MEANING_WORD
@@ -173,11 +174,11 @@ def share_instants(lines: Sequence[Line]) -> tuple[Line, ...]:
 
 
 def invalid_line(
-    summary: str, at: str, *, want: str | None = None, help: str = ""
+    summary: str, at: str, *, want: str | None = None, help: str = "", near: Sequence[str] = ()
 ) -> TracekitError:
     """Returns error TK211."""
     return TracekitError(
-        "TK211", clean(summary), at=at, want=want, help=help or f"{MANUAL} has examples"
+        "TK211", clean(summary), at=at, want=want, help=help or f"{MANUAL} has examples", near=near
     )
 
 
@@ -204,7 +205,7 @@ def _parse_clause(words: list[str], template: str, at: str) -> Clause:
     name = words[0].removesuffix("?").lower()
     verb = find_verb(name)
     if verb is None:
-        raise _unknown_verb(words[0], at)
+        raise _unknown_verb(words[0], template, at)
     return _build_clause(name, verb, _parse_settings(words[1:], at))
 
 
@@ -220,7 +221,7 @@ def _build_clause(name: str, verb: Verb, settings: Mapping[str, str]) -> Clause:
     return Clause(name, verb, fields, outcomes)
 
 
-def _unknown_verb(word: str, at: str) -> TracekitError:
+def _unknown_verb(word: str, template: str, at: str) -> TracekitError:
     if word == "VERB":
         advice = f"leave out the lines that do not matter; {MANUAL} lists each verb's fields"
         return invalid_line(
@@ -230,10 +231,9 @@ def _unknown_verb(word: str, at: str) -> TracekitError:
     of_domain = [name for name in verb_names() if name.startswith(f"{prefix}.") and "." in word]
     if of_domain:
         return invalid_line(f"unknown verb `{word}`", at, want=", ".join(of_domain))
-    near = nearest(word, verb_names(), 2)
-    question = f"did you mean {' or '.join(near)}? " if near else ""
-    advice = f"{question}{MANUAL} lists the fields of each verb"
-    return invalid_line(f"unknown verb `{word}`", at, want=describe_verbs(), help=advice)
+    near = suggest_verbs(word.removesuffix("?").lower(), REFERENCE.findall(template))
+    advice = f"{MANUAL} lists each verb's fields"
+    return invalid_line(f"unknown verb `{word}`", at, want=describe_verbs(), help=advice, near=near)
 
 
 def _parse_settings(words: list[str], at: str) -> dict[str, str]:

@@ -6,6 +6,8 @@ from collections.abc import Collection, Iterator
 from functools import cache
 
 from tracekit.base import shell
+from tracekit.base.spelling import MIN_LETTERS
+from tracekit.errors import nearest
 from tracekit.history.models import MODELS
 from tracekit.vocabulary import find_vocabulary, verbs, vocabularies
 from tracekit.vocabulary.verbs import WHOLE_CALL, Evidence, Verb
@@ -53,6 +55,23 @@ def find_verb(name: str) -> Verb | None:
 def verb_names() -> list[str]:
     """Returns every name that `find_verb` knows."""
     return [*short_verbs(), *(name for domain in vocabularies().values() for name in domain.events)]
+
+
+def suggest_verbs(word: str, fields: Collection[str]) -> list[str]:
+    """Returns the verbs that are spelled like an unknown one, or else those that fit its fields."""
+    # Fields such as `value` occur in every subject, so they say nothing about the verb.
+    telling = set(fields).difference(["process"], *(verb.fields for verb in verbs.VERBS.values()))
+    fits = {
+        name: len(telling.intersection(verb.fields))
+        for name, verb in short_verbs().items()
+        if verb.needs and telling.issuperset(verb.needs)
+    }
+    fitting = [name for name in fits if fits[name] == max(fits.values())]
+    by_last_part = {name.rpartition(".")[2]: name for name in reversed(verb_names())}
+    if fitting:  # `elected` with a {term} is not a slip for `commit.elected`.
+        by_last_part.pop(word, None)
+    parts = (part for part in by_last_part if part in short_verbs() or len(part) >= MIN_LETTERS)
+    return [by_last_part[part] for part in nearest(word, parts, 2)] or fitting
 
 
 def all_evidence() -> Evidence:
