@@ -32,6 +32,15 @@ class ErrorKind(StrEnum):
     """The table is one of tracekit's own, so its columns must not be guessed."""
 
 
+class ErrorTrait(StrEnum):
+    """What callers need to know about an error besides its kind. An error may have several."""
+
+    SERVER_LOG = "server-log"
+    OTLP_LOG_RECORDS = "otlp-log-records"
+    SHOWS_TABLE = "shows-table"
+    SUGGESTS_PER = "suggests-per"
+
+
 class TracekitError(Exception):
     """Raised for an unreadable file or a wrong argument.
 
@@ -67,6 +76,7 @@ class TracekitError(Exception):
         self.want = ", ".join(near) or want
         self.help = help
         self.kind = kind
+        self.traits: set[ErrorTrait] = set()
         self.note: str | None = None
         """What else is worth knowing about the input, such as the errors in a log."""
         self.near = tuple(near)

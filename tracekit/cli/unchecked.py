@@ -18,7 +18,7 @@ from tracekit.base import shell
 from tracekit.base.words import clean, count, shorten
 from tracekit.cli.delivery import Delivery, Report, warn
 from tracekit.cli.text import style, width
-from tracekit.errors import ErrorKind, TracekitError
+from tracekit.errors import ErrorKind, ErrorTrait, TracekitError
 from tracekit.inputs.lines.files import choose_logs, looks_like_log
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.recognize.suggestions import LogShapes
@@ -65,16 +65,18 @@ class UncheckedLogs:
     def advice(self) -> str:
         """How to get a verdict."""
         shapes = LogShapes(choose_logs(self.paths), for_options=True)
-        advice = self._suggest_lines(shapes)
-        per = "" if " --per " in advice else suggest_per(shapes.first_lines(SAMPLED_LINES))
+        unknown = (one for one in self.errors.values() if one.kind is ErrorKind.UNKNOWN_FORMAT)
+        advised = next((error for error in unknown if error.help), None)
+        advice = ""
+        if self.runs and shapes.shapes:
+            advice = shapes.as_options()
+        elif not self.runs and advised and advised.help:
+            advice = advised.help
+            if ErrorTrait.SUGGESTS_PER in advised.traits:
+                return advice
+        per = suggest_per(shapes.first_lines(SAMPLED_LINES))
         by_id = per and f"To follow each id through the logs: {shell.quoted('--per', per)}"
         return "\n".join(filter(None, [by_id, advice]))
-
-    def _suggest_lines(self, shapes: LogShapes) -> str:
-        if not self.runs:
-            unknown = (one for one in self.errors.values() if one.kind is ErrorKind.UNKNOWN_FORMAT)
-            return next((error.help for error in unknown if error.help), "")
-        return shapes.as_options() if shapes.shapes else ""
 
     def show(self, delivery: Delivery) -> None:
         """Prints the summary and the advice, to standard error if a file was unreadable."""

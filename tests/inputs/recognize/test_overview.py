@@ -81,3 +81,13 @@ def test_cells_stay_text():
     text = advise(survey_tables([Path(as_parquet(rows, "run"))]))
     assert "\x1b" not in text and "\n::" not in text
     assert options_in(text)[-1] == 'what="it\'s $(x)" => VERB'
+
+
+def test_per_is_suggested_once_for_a_log_of_json_lines():
+    rows = [
+        {"at": f"2026-05-01T10:00:{at:02}Z", "what": what, "order_id": f"ord-{at}"}
+        for at in range(20)
+        for what in ("weighed", "shelved")
+    ]
+    output = command("analyze", as_json_lines(rows, "run"))[1]
+    assert output.count("--per order_id") == 1

@@ -12,10 +12,9 @@ from tracekit.analysis.summary.layout import lay_out
 from tracekit.analysis.summary.model import LogSummary
 from tracekit.base.words import clean
 from tracekit.english.headers import shorten_line
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorTrait, TracekitError
 from tracekit.inputs.lines.files import choose_logs, open_logs
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.tables.overview import NOT_UNDERSTOOD
 
 WIDTH = 91
 """An error's labels take the rest of a line."""
@@ -29,7 +28,7 @@ def summarize_files(paths: Iterable[Path]) -> LogSummary:
 
 def is_shown_as_table(error: TracekitError, paths: Iterable[Path]) -> bool:
     """Whether an error shows all that some files hold. JSON Lines may be a log, with more to say."""
-    if not (error.found or "").endswith(NOT_UNDERSTOOD):
+    if ErrorTrait.SHOWS_TABLE not in error.traits:
         return False
     return not any(re.search(rb'(?m)^\{ *"', head_of(log)) for log in choose_logs(paths))
 

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 from tracekit.base.memory import shared
-from tracekit.errors import ErrorKind, TracekitError
+from tracekit.errors import ErrorKind, ErrorTrait, TracekitError
 from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.text import (
     HEAD,
@@ -164,9 +164,11 @@ def unknown_format(path: Path, head: bytes) -> TracekitError:
         )
     refuse_known_binary(path, head)
     if has_log_records(path):
-        return TracekitError(
+        error = TracekitError(
             "TK201", UNREAD_LOG_RECORDS, at=str(path), kind=ErrorKind.UNKNOWN_FORMAT
         )
+        error.traits.add(ErrorTrait.OTLP_LOG_RECORDS)
+        return error
     return TracekitError(
         "TK201",
         "unknown file format",

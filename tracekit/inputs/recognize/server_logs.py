@@ -20,7 +20,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
-from tracekit.errors import ErrorKind, TracekitError
+from tracekit.errors import ErrorKind, ErrorTrait, TracekitError
 from tracekit.inputs.open.pieces import Text
 from tracekit.inputs.open.text import is_binary, read_start
 from tracekit.inputs.parse.lines import joined_lines
@@ -134,7 +134,9 @@ class ServerLogs:
 
 def skip(log: Path) -> TracekitError:
     """Returns the outcome for a server's log that gives no events."""
-    return TracekitError("TK201", SKIPPED, at=str(log), kind=ErrorKind.ALL_IGNORED)
+    error = TracekitError("TK201", SKIPPED, at=str(log), kind=ErrorKind.ALL_IGNORED)
+    error.traits.add(ErrorTrait.SERVER_LOG)
+    return error
 
 
 def _clients_first(logs: Sequence[Path]) -> list[Sequence[Path]]:

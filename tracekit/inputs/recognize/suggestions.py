@@ -12,7 +12,7 @@ import numpy as np
 from tracekit.base import shell
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.english.trouble import CRASH, EXCEPTION, GO_FRAME, IN_STACK
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorTrait, TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import HEAD, is_binary, read_start
 from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
@@ -307,6 +307,9 @@ def suggest_lines(
     readable = {files[path]: error for path, error in errors.items() if path in files}
     if overview := survey_tables(list(readable)):
         first = _speak_for_all(readable.values(), overview.summary, advise(overview), undrafted)
+        first.traits.add(ErrorTrait.SHOWS_TABLE)
+        if overview.id_column:
+            first.traits.add(ErrorTrait.SUGGESTS_PER)
         for path, error in errors.items():
             if path not in undrafted or error.code == "TK103":  # A draft may yet read the others.
                 error.summary = "the table needs a description"

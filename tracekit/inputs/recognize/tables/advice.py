@@ -18,7 +18,7 @@ from tracekit.inputs.read.drafts.guesses import has_word, is_logical_clock, is_n
 from tracekit.inputs.read.language.corrections import FIELD_OF, in_own_columns, spell_setting
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.column_reader import TIME_TARGETS
-from tracekit.inputs.read.records.roles import count_values, find_id
+from tracekit.inputs.read.records.roles import count_values
 from tracekit.inputs.read.tables.selectors import Selector, parse_selector
 from tracekit.inputs.recognize.tables.fields import FieldChooser
 from tracekit.inputs.recognize.tables.overview import Overview, Rows
@@ -107,7 +107,7 @@ def _describe(overview: Overview, process: str | None) -> Iterator[str]:
     if overview.draft:
         yield "Verbs replace the guess, and drop its doubts. To keep it and correct one column, add"
         yield f"only {_as_option('*', 'FIELD={COLUMN}').strip()}."
-    if per := find_id(overview.largest, [overview.process, overview.kind]):
+    if per := overview.id_column:
         yield f"To follow each id instead: {shell.quoted('--per', per.replace(' ', '_'))}"
 
 

@@ -27,6 +27,7 @@ from tracekit.inputs.read.language.mapping import MappingFile, braces
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.records.finding import TableFile, open_table
 from tracekit.inputs.read.records.roles import (
+    find_id,
     find_kind,
     find_process,
     list_times,
@@ -36,7 +37,6 @@ from tracekit.inputs.read.tables.records import RecordTable, as_ids
 from tracekit.inputs.read.tables.selectors import spell_condition
 
 Rows = list[dict[str, object]]
-NOT_UNDERSTOOD = "tracekit could not tell what they mean"
 MAX_BYTES = 32 << 20
 MAX_FILES = 64
 MAX_LINES = 20
@@ -102,11 +102,16 @@ class Overview:
         return are_sentences and not names_kind(self.kind or "")
 
     @property
+    def id_column(self) -> str | None:
+        """The column that ``--per`` could follow."""
+        return find_id(self.largest, [self.process, self.kind])
+
+    @property
     def summary(self) -> str:
         """Says how many rows there are."""
         rows = count(self.counts.total(), "row")
         size = rows if self.is_whole else f"the first {rows}"
-        return f"{size}; {NOT_UNDERSTOOD}"
+        return f"{size}; tracekit could not tell what they mean"
 
     def __str__(self) -> str:
         return "\n".join(map(clean, self._lay_out()))
