@@ -49,9 +49,9 @@ def refuse_container(path: Path, head: bytes) -> None:
     if re.match(BY_COLUMNS, head) and b"\n{" not in head and _is_table_by_columns(path):
         raise TracekitError(
             "TK201",
-            "the table is one JSON object, and not an object for each row",
+            "the whole table is one JSON object, but tracekit needs one object per row",
             at=str(path),
-            help='save the frame with to_json(path, orient="records"), or with to_parquet(path)',
+            help='in pandas, save it with to_json(path, orient="records") or to_parquet(path)',
             kind=ErrorKind.FOREIGN_BINARY,
         )
 

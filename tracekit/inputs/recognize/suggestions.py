@@ -57,9 +57,9 @@ ASK_FOR_DRAFT = "to let tracekit guess, name each log explicitly, or add --from 
 MANUAL = "tracekit explain lines has each verb's fields, with examples"
 PASTE_A_FILE = "Or let the servers print their state: tracekit record raft > tracekit.go"
 HINTS = {
-    "lines": "Name the values, as in {process} for {}. VERB says what happened, such as send or write.",
-    "raft-lab": "Name the values, as in {term} for {}. VERB says what happened, such as leader or vote.",
-    "tables": "VERB says what happened. Fields take the record's keys, as in: => write key={item.id}",
+    "lines": "Replace VERB with what happened, such as send or write, and name each {}, as in {process}.",
+    "raft-lab": "Replace VERB with leader, candidate or vote, and name each {}, as in {process} and {term}.",
+    "tables": "Replace VERB with what happened, and take its fields from the record: => write key={item.id}",
 }
 """By guide, how to complete an option."""
 GUESSED = "These are guesses. Compare them with your log, then add them all to the command."
