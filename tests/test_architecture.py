@@ -354,3 +354,90 @@ def test_a_small_analysis_imports_only_what_the_run_is_about() -> None:
         "llvmlite.binding",
         "pyarrow.compute",
     }
+
+
+LOADERS = {"tracekit.trace.provenance.stored_sentences", "tracekit.trace.provenance.skip_codes"}
+LISTS_OF_SENTENCES = re.compile(
+    r"\.(reasons|rests_on|inferred|notes|tried|unsure|unread|not_checked|broken_assumptions)\b"
+)
+SENTENCE = re.compile(
+    r"(reason|assumption|question|caveat|note)"
+    r"|.*\.(reason|chosen|reading|if_so|if_not|remark|help)|(guess|other|fork)\.evidence"
+)
+SEARCHES = re.compile(
+    r"(starts|ends)with|remove(prefix|suffix)|r?(partition|split|find|index)|replace|count"
+    r"|(full)?match|search|sub|findall|finditer"
+)
+
+
+def searches_in(tree: ast.AST) -> Iterator[tuple[ast.expr, ast.expr]]:
+    """Yields each text that is searched or cut up, with what is looked for."""
+    for node in ast.walk(tree):
+        match node:
+            case ast.Compare(left=needle, ops=[ast.In() | ast.NotIn()], comparators=[text]):
+                yield text, needle
+            case ast.Compare(left=text, ops=[ast.Eq() | ast.NotEq()], comparators=[needle]):
+                if isinstance(needle, ast.Constant | ast.JoinedStr):
+                    yield text, needle
+            case ast.Call(func=ast.Attribute(value=owner, attr=method), args=[first, *others]):
+                if not SEARCHES.fullmatch(method):
+                    continue
+                if ast.unparse(owner) == "re":
+                    yield others[-1], first
+                elif ast.unparse(owner).isupper():
+                    yield first, owner
+                else:
+                    yield owner, first
+
+
+def is_wording(needle: ast.expr) -> bool:
+    """Whether it is a constant or has words. Options and commands are an interface, and no wording."""
+    source = ast.unparse(needle)
+    has_words = re.search(r"""['"].*[a-z]{2}.*['"]""", source) or source.isupper()
+    return bool(has_words) and not source.startswith(("'--", "EXPLAIN", "SEPARATE_TESTS"))
+
+
+def matches_on_sentences(tree: ast.AST) -> Iterator[int]:
+    """Yields the lines that look for words in a reason, an assumption, a guess or a note."""
+    for function in ast.walk(tree):
+        if not isinstance(function, ast.FunctionDef):
+            continue
+        members = {
+            ast.unparse(loop.target)
+            for loop in ast.walk(function)
+            if isinstance(loop, ast.For | ast.comprehension)
+            and LISTS_OF_SENTENCES.search(ast.unparse(loop.iter))
+        }
+        for text, needle in searches_in(function):
+            name = ast.unparse(text)
+            if (name in members or SENTENCE.fullmatch(name)) and is_wording(needle):
+                yield text.lineno
+
+
+@pytest.mark.slow
+def test_only_the_loaders_match_on_our_own_sentences() -> None:
+    """Give the statement a key or a fact instead. `tests/laws/test_rewording.py` finds the rest."""
+    offenders = [
+        f"{module}:{line}"
+        for module, path in MODULES.items()
+        if module not in LOADERS
+        for line in matches_on_sentences(syntax_of(path))
+    ]
+    assert not offenders
+
+
+@pytest.mark.parametrize(
+    ("expression", "is_forbidden"),
+    [
+        ('any(one.startswith("model: unique-ids") for one in result.rests_on)', True),
+        ('[one for one in result.not_checked if "(describe " in one]', True),
+        ("re.search(LOST_LINES, reason)", True),
+        ("RENAME.fullmatch(fork.if_so)", True),
+        ('guess.chosen == "the newest line comes first"', True),
+        ('[step for step in result.tried if step.startswith("--complete")]', False),
+        ("key_of(reason) == Key.SUSPECTED", False),
+    ],
+)
+def test_matching_on_a_sentence_is_noticed(expression: str, is_forbidden: bool) -> None:
+    tree = ast.parse(f"def f(): return {expression}")
+    assert any(matches_on_sentences(tree)) == is_forbidden

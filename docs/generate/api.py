@@ -25,6 +25,9 @@ ORDER_MEMBERS = (
     "unordered", "words", "to_networkx",
 )  # fmt: skip
 
+INTERNAL = ("Run.marks", "Run.with_mark", "Run.without_marks")
+"""What is documented is public, so these members are left out."""
+
 
 def public_names() -> dict[str, list[str]]:
     """The public names by module."""
@@ -74,6 +77,8 @@ def _describe(name: str, value: Any) -> Iterator[str]:
 
 def _members(cls: type, names: Iterable[str]) -> Iterator[str]:
     for member_name in names:
+        if f"{cls.__name__}.{member_name}" in INTERNAL:
+            continue
         member = inspect.getattr_static(cls, member_name)
         is_property = isinstance(member, property | cached_property)
         function = member if is_property else getattr(member, "__func__", member)

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 import tracekit as library
+from tracekit.base.statements import plain_of
 from tracekit.inputs.find.samples import samples
-from tracekit.report.plain_words import reword
 from tracekit.report.terminal import render
 from tracekit.trace.provenance.guesses import guesses_among
 
@@ -73,7 +73,7 @@ def test_only_a_routine_guess_is_left_out_of_a_pass():
     assert result and guesses
     assert all(guess in " ".join(render(result, verbose=True).split()) for guess in guesses)
     shown = " ".join(render(result).split())
-    left_out = [one for one in guesses_among(result.rests_on) if reword(one) not in shown]
+    left_out = [one for one in guesses_among(result.rests_on) if plain_of(one) not in shown]
     assert [guess.chosen for guess in left_out] == ["the recording is complete"]
 
 

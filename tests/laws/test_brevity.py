@@ -14,11 +14,13 @@ import pytest
 import tracekit
 from tests.support.case_manifests import CASES
 from tests.support.samples import result_of
-from tracekit.base.statements import Statement, Why
+from tracekit.analysis.verdicts.doubts import ambiguity, withdraw
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import clean
 from tracekit.cli.main import main
 from tracekit.report.terminal import NO_VERDICT, render
 from tracekit.results import CheckResult, Violation
+from tracekit.trace.provenance.guesses import Alternative, Guess
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
@@ -187,15 +189,11 @@ def test_a_described_pass_leaves_out_routine_assumptions(analyze: Analyze) -> No
 
 
 def test_families_share_their_reasons_and_advice() -> None:
-    skipped = "2 rows were skipped"
-    doubt = Statement(Why.INPUT_SKIPPED, f"But {skipped}, which may explain it.")
+    skipped = Statement(Why.INPUT_SKIPPED, "2 rows were skipped")
+    doubt = skipped.as_caveat()
     output = render_checks(
-        CheckResult(
-            check="lock.a", reasons=(f"{skipped}, which may belong to lock",), tried=("x", "z")
-        ),
-        CheckResult(
-            check="raft.b", reasons=(f"{skipped}, which may belong to raft",), tried=("y", "z")
-        ),
+        CheckResult(check="lock.a", reasons=(skipped.belonging_to("lock"),), tried=("x", "z")),
+        CheckResult(check="raft.b", reasons=(skipped.belonging_to("raft"),), tried=("y", "z")),
         CheckResult(check="smr.c", reasons=(doubt.after_finding("n1 applied 4 twice."),)),
     )
     assert output.count(skipped) == 1
@@ -205,13 +203,15 @@ def test_families_share_their_reasons_and_advice() -> None:
 
 
 def test_a_guess_is_spelled_out_for_the_first_check_only() -> None:
-    guess = "The verdict depends on a guess: n is a term. But it falls."
-    output = render_checks(
-        CheckResult(check="raft.a", reasons=(f"{guess} If it is not, it may hold.",)),
-        CheckResult(check="smr.b", reasons=(f"{guess} If it is not, it may be violated.",)),
+    other = Alternative("n is an index", "it falls", "--other")
+    guess = Guess(Assumed.READER, "n is a term", "assumed", "--same", [other])
+    doubts = (
+        ambiguity(CheckResult(check="raft.a"), guess, other, "it may hold."),
+        ambiguity(CheckResult(check="smr.b"), guess, other, "it may be violated."),
     )
-    assert output.count(guess) == 1
-    assert "the guess above. If it is not, it may be violated." in output
+    output = render_checks(*(withdraw(doubt.result, doubt) for doubt in doubts))
+    assert output.count("The verdict depends on a guess: n is a term. But it falls.") == 1
+    assert "the guess above. If n is an index, it may be violated." in output
 
 
 def test_two_violations_ask_for_a_line_once() -> None:

@@ -5,12 +5,15 @@ has none of our private words.
 import re
 import shlex
 
+import pyarrow.parquet as pq
 import pytest
 
 from tests.support.case_manifests import CASES
-from tracekit.base.statements import Statement, Why
+from tests.support.commands import run_here
+from tests.support.samples import FOLDER as SAMPLES
+from tracekit.base.statements import Statement, Why, plain_of
 from tracekit.registry import checks
-from tracekit.report.next_steps import next_steps, split_instruction
+from tracekit.report.next_steps import next_steps
 from tracekit.results import CheckResult
 
 pytestmark = pytest.mark.slow
@@ -86,7 +89,7 @@ def test_the_usual_output_has_no_private_words(case, analyze):
         (
             "refused-swap-takes-effect",
             (
-                "try: --line '* => info_if=false' if their outcome is unknown (HOLDS); "
+                "try: --line '* => info_if=false' if the outcome of such calls is unknown (HOLDS); "
                 "--line '* => fail_if=false' if not (VIOLATED)"
             ),
         ),
@@ -136,19 +139,45 @@ def test_every_check_has_a_step_for_every_kind_of_reason(code):
 
 
 @pytest.mark.parametrize(
-    ("reason", "expected"),
+    ("problem", "in_brackets", "stored"),
     [
-        ("no read succeeded; read once more later", ("no read succeeded", "read once more later")),
-        ("n1 is late. Check its clock.", ("n1 is late.", "check its clock")),
-        ("it is not known (record x), so no", ("it is not known, so no", "record x")),
-        ('ann read "a; log in" too early', ('ann read "a; log in" too early', "")),
-        ("the log is not recorded (raft.term)", ("the log is not recorded (raft.term)", "")),
+        ("no read succeeded", False, "no read succeeded; read once more"),
+        ("no read succeeded", True, "no read succeeded (read once more)"),
+        ("No read succeeded.", False, "No read succeeded. Read once more."),
     ],
 )
-def test_an_instruction_moves_out_of_its_reason(reason, expected):
-    assert split_instruction(reason) == expected
+def test_a_step_stays_apart_from_its_reason_when_that_is_quoted(problem, in_brackets, stored):
+    reason = Statement(Why.NOT_SETTLED, problem).with_step(
+        "read once more", in_brackets=in_brackets
+    )
+    quoting = reason.reworded(f"in group 2, {reason}")
+    assert quoting == f"in group 2, {stored}"
+    assert plain_of(quoting) == f"in group 2, {problem}"
+    assert next_steps([CheckResult(check="raft", reasons=(quoting,))]) == ["read once more"]
 
 
-def test_a_quoted_line_is_never_taken_for_an_instruction():
-    reason = Statement(Why.INPUT_SKIPPED, "a.log:3 was not understood: ok; raise the limit")
-    assert split_instruction(reason) == (reason, "")
+def test_a_logged_value_is_never_taken_for_a_step():
+    reason = Statement(Why.BUDGET, "ann read a; log in")
+    assert next_steps([CheckResult(check="raft", reasons=(reason,))]) == ["raise --budget"]
+
+
+def test_a_reference_run_without_its_clocks_is_told_to_record_them(tmp_path):
+    table = pq.read_table(SAMPLES / "raft-healthy.parquet")
+    clocks = [name for name in table.column_names if name.endswith(("lamport", "vclock"))]
+    pq.write_table(table.drop_columns(clocks), tmp_path / "run.parquet")
+    done = run_here(["analyze", "run.parquet"], tmp_path)
+    assert done.returncode == 3
+    assert paragraphs(done.stdout, "try:") == [
+        "record what they need (tracekit explain clock), or choose other checks with --check"
+    ]
+    assert "skew" not in done.stdout
+
+
+def test_calls_with_starts_are_not_told_to_log_starts(tmp_path):
+    (tmp_path / "run.csv").write_text("process,kind,f,key,value\nc1,invoke,write,x,1\n")
+    (step,) = paragraphs(run_here(["analyze", "run.csv"], tmp_path).stdout, "try:")
+    assert step.startswith("record a run that gives this check something to judge")
+
+
+def test_the_order_of_lines_decides_what_times_could_not(analyze):
+    assert analyze(case_named("asks-for-times-that-are-there"), "--order", "lines")[0] == 0

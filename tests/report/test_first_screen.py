@@ -17,9 +17,9 @@ from tests.support.examples import recording
 from tests.support.samples import FOLDER, result_of
 from tracekit.cli.main import main
 from tracekit.report import html
+from tracekit.report.assumptions import reword_alone
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.data import Report
-from tracekit.report.plain_words import reword_alone
 from tracekit.trace.run import Run
 
 SAMPLE_OF = {

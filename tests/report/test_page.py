@@ -18,8 +18,8 @@ from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.whole.one_file import read_trace
+from tracekit.report.assumptions import reword_alone
 from tracekit.report.html import render_report, write_report
-from tracekit.report.plain_words import reword_alone
 from tracekit.report.times import Times
 from tracekit.trace.schema import Kind
 

@@ -12,7 +12,7 @@ from functools import cached_property
 from tracekit.analysis.verdicts.excuses import is_excused, may_lack_evidence
 from tracekit.base import shell
 from tracekit.base.immutable import amend, immutable
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Assumed, Key, Statement, Why, facts_of, has_key, worded
 from tracekit.base.words import listed
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.convergence.eventual import NAME as EVENTUAL
@@ -34,7 +34,6 @@ from tracekit.registry import (
     select_checks,
 )
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.parquet import UNDECLARED
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import DEFAULTS, NAMED_ONLY, PROGRESS, Run, names_check
@@ -320,12 +319,14 @@ def note_unclaimed(
     implied = {weaker for name in required & ladder.RELATED for weaker in ladder.implied(name)}
     applicable = replace(request, everything=True).applicable(execution)
     optional = sorted(applicable.keys() - required - implied)
-    notes = []
+    notes: list[str] = []
     if optional:
-        notes.append(
+        sentence = (
             "the table claims no checks, so these apply but are not required: "
             f"{', '.join(optional)}; require one with --check NAME"
         )
+        plain = "to check more: " + " ".join(f"--check {name}" for name in optional)
+        notes.append(Statement(Assumed.READER, sentence, plain=plain, key=Key.OPTIONAL_CHECKS))
     if "channel.delivery" in applicable and not execution.trace.run.channels:
         notes.append(
             "channel.delivery allows lost and repeated messages, "
@@ -338,7 +339,8 @@ def note_unclaimed(
 def _is_bare_table(trace: Trace) -> bool:
     if trace.run.claims is not None or not trace.accounts:
         return False
-    return UNDECLARED in trace.inferred or trace.accounts[-1].reader in ("tracekit-csv", "a table")
+    is_undeclared = has_key(trace.inferred, Key.UNDECLARED_SCHEMA)
+    return is_undeclared or trace.accounts[-1].reader in ("tracekit-csv", "a table")
 
 
 def _withdraw_excuses(
@@ -390,16 +392,28 @@ def _undeclared(
     An example is the bound that they verify.
     """
     claims = execution.trace.run.claims or ()
-    wishes = request.patterns.values() or [
-        {name for name in ran if names_check(claim, name)} for claim in claims
-    ]
-    for names in wishes:
+    wishes = request.patterns or {
+        claim: {name for name in check_names() if names_check(claim, name)} for claim in claims
+    }
+    for wish, names in wishes.items():
         results = [ran[name] for name in sorted(names) if name in ran and ran[name].required]
-        if all(_cannot_decide(result, execution) for result in results):
-            yield from (
-                _nothing_examined(result.check, {result.check}, ran, execution)
-                for result in results
-            )
+        if not all(_cannot_decide(result, execution) for result in results):
+            continue
+        for result in results:
+            unknown = _nothing_examined(result.check, {result.check}, ran, execution)
+            yield _blame_recording(unknown, wish) if len(names) > len(results) else unknown
+
+
+def _blame_recording(result: CheckResult, wish: str) -> CheckResult:
+    """Says that a whole family has nothing to compare, in place of what one of its checks lacks."""
+    (why,) = result.reasons
+    page = shell.command("explain", _family(result.check))
+    facts = {
+        "plain": f"the run must pass {wish}, but records nothing that those checks can compare",
+        "step": f"record what they need ({page}), or choose other checks with --check",
+    }
+    reason = Statement(Why.NOTHING_EXAMINED, why, **{**facts_of(why), **facts})
+    return replace(result, reasons=(reason,))
 
 
 def _cannot_decide(result: CheckResult, execution: Execution) -> bool:
@@ -486,9 +500,13 @@ def _nothing_examined(
             f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} "
             "for this check to examine"
         )
-        steps = ("add the logs that contain them, and use --join", *steps)
+        join = "add the logs that contain them, and use --join"
+        steps = (
+            worded(join, "record them; or, if other logs have them, add those and --join"),
+            *steps,
+        )
 
-    why = Statement(Why.NOTHING_EXAMINED, sentence, asked=True)
+    why = Statement(Why.NOTHING_EXAMINED, sentence, asked=True, **facts_of(sentence))
     return replace(
         ran.get(name, CheckResult(check=name)), required=True, reasons=(why,), tried=steps
     )

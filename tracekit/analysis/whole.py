@@ -27,7 +27,7 @@ from tracekit.base.arrays import unique
 from tracekit.base.immutable import amend
 from tracekit.base.memory import is_lack_of_memory
 from tracekit.base.packed import MIN_PACKED
-from tracekit.base.statements import Assumed, Statement, Why, has_code
+from tracekit.base.statements import Assumed, Key, Statement, Why, has_code
 from tracekit.base.threads import Task
 from tracekit.base.words import count
 from tracekit.checks.consistency import effort, ladder
@@ -492,7 +492,7 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
     if trace.outline is None and (
         "vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any())
     ):
-        yield Statement(Assumed.ORDER, execution.happens_before.words)
+        yield execution.happens_before.words
 
     gaps = execution.derive(Gaps)
     if jumps := len(gaps.rows_after_gap):
@@ -504,11 +504,24 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
     if gaps.in_transport:
         yield Statement(Assumed.COVERAGE, str(gaps.in_transport))
     if not (gaps.declared_starts or gaps.declared_ends or gaps.partial):
-        whole = f"the recording is {'otherwise ' if jumps or gaps.in_transport else ''}complete"
-        yield Guess(Assumed.COVERAGE, whole, "assumed", "--complete")
+        has_gaps = jumps or gaps.in_transport
+        whole = f"the recording is {'otherwise ' if has_gaps else ''}complete"
+        plain = f"no {'other ' if has_gaps else ''}events are missing"
+        yield Guess(
+            Assumed.COVERAGE,
+            whole,
+            "assumed",
+            "--complete",
+            plain=plain,
+            key=Key.COMPLETE,
+            routine=not has_gaps,
+        )
     if not gaps.marked_complete:
         yield Statement(
-            Assumed.COVERAGE, "the file is not marked complete, so its end may be missing"
+            Assumed.COVERAGE,
+            "the file is not marked complete, so its end may be missing",
+            plain="no events are missing at the end (confirm with --complete)",
+            key=Key.END_UNMARKED,
         )
     if repeated := len(execution.program_order.repeated(trace)):
         events = "1 event has" if repeated == 1 else f"{repeated:,} events have"

@@ -37,7 +37,17 @@ def parse_place(place: str | None) -> FileLine:
     return FileLine(*_split(place or ""))
 
 
+def parse_error_place(at: str | None) -> FileLine:
+    """Returns the parts of ``file, line 912``, which is how errors name a place."""
+    file, _, digits = (at or "").rpartition(", line ")
+    return FileLine(file, _as_number(digits))
+
+
 def _split(text: str) -> tuple[str, int | None]:
     name, _, digits = text.rpartition(":")
+    return name, _as_number(digits)
+
+
+def _as_number(digits: str) -> int | None:
     is_number = digits.isdecimal() and len(digits) <= MAX_DIGITS and int(digits) < 2**63
-    return name, int(digits) if is_number else None
+    return int(digits) if is_number else None

@@ -1,7 +1,10 @@
-"""Reasons and assumptions as data: each has a code for programs and a sentence for people.
+"""Reasons and assumptions as data. Logic reads a code, a key and facts, but never a sentence.
 
-Logic reads the code and the facts, never the sentence, so rewording a message cannot change a
-verdict.
+A statement is the sentence that files, JSON and ``-v`` have. If that is terse, the same call gives
+the plain words of the usual output, so nothing else needs to know either wording::
+
+    Statement(Assumed.MEMBERS, "voters: all 3 processes that run Raft (assumed)",
+              plain="the 3 recorded servers are the whole cluster")
 """
 
 from __future__ import annotations
@@ -104,6 +107,48 @@ class Link(Code):
     """A whole sentence explains the link. It is shown below the steps."""
 
 
+class Key(StrEnum):
+    """Marks a statement that other code must recognize. Saved states have these values."""
+
+    # What a reader has inferred
+    ABSENT_EVENTS = "coverage"
+    COMPONENTS = "components"
+    FIRST_READ = "first-read"
+    KEYS_IN_VALUES = "key"
+    LINE_ORDER = "index"
+    NEAR_MISSES = "near-misses"
+    NEWEST_FIRST = "newest-first"
+    REPEATS = "repeats"
+    SHARED_SERVERS = "shared-servers"
+    SPELLING = "spelling"
+    UNDECLARED_SCHEMA = "undeclared-schema"
+
+    # What a check assumes
+    BY_INDEX = "by-index"
+    BY_ROWS = "by-rows"
+    COMPLETE = "complete"
+    END_UNMARKED = "end-unmarked"
+    NEW_IDS = "new-ids"
+
+    # Why a check is undecided, or was not run
+    LOST_LINES = "lost-lines"
+    MISREAD = "misread"
+    NO_TIMES = "no-times"
+    NOT_DECLARED_COMPLETE = "not-declared-complete"
+    NOT_READ_BACK = "not-read-back"
+    SUSPECTED = "suspected"
+    TO_DESCRIBE = "to-describe"
+    UNORDERED = "unordered"
+
+    # Notes on an input
+    LOGS_LEFT_OUT = "logs-left-out"
+    ONLY_LOG_RECORDS = "only-log-records"
+    OPTIONAL_CHECKS = "optional-checks"
+    SERVER_LOG = "server-log"
+    UNREAD_FIELDS = "unread-fields"
+    UNREAD_LOG_RECORDS = "unread-log-records"
+
+
 OTHER = "other"
 """The code of a plain string, which a plugin may give instead of a statement."""
 
@@ -114,7 +159,15 @@ class Statement(str):
     It is a string, because results have always offered these as strings.
 
     code: what it is about.
-    facts: the values that logic needs from it, by name.
+    facts: the values that logic needs from it, by name. Any statement may have these:
+
+        key      a `Key`
+        plain    its wording in the usual output
+        step     what to do about a reason
+        cause    the part of a reason that is about the recording, which other checks may share
+        again    the reason's wording once that cause has been spelled out for another check
+        obvious  whether an assumption goes without saying, so that only ``-v`` lists it
+        routine  whether an assumption is worth listing only under a violation
     """
 
     code: Code
@@ -129,16 +182,42 @@ class Statement(str):
     def __getnewargs__(self) -> tuple[Code, str]:  # type: ignore[override]
         return self.code, str(self)
 
-    def reworded(self, sentence: str) -> Statement:
-        """The same statement in another sentence, usually one that quotes this one."""
-        return Statement(self.code, sentence, **self.facts)
+    def reworded(self, sentence: str, **facts: Any) -> Statement:
+        """The same statement in another sentence. If that quotes it, so do its other wordings."""
+        others = self.facts.keys() & {"plain", "again"}
+        wordings = {name: sentence.replace(self, self.facts[name], 1) for name in others}
+        return Statement(self.code, sentence, **{**self.facts, **wordings, **facts})
+
+    def with_step(self, step: str, *, in_brackets: bool = False) -> Statement:
+        """This reason, followed by what to do about it. The usual output shows the two apart."""
+        if self.endswith("."):
+            sentence = f"{self} {step[0].upper()}{step[1:]}."
+        else:
+            sentence = f"{self} ({step})" if in_brackets else f"{self}; {step}"
+        return self.reworded(sentence, plain=plain_of(self), step=step)
+
+    def as_caveat(self) -> Statement:
+        """This doubt as a sentence that can follow a finding."""
+        return self.reworded(f"But {self}, which may explain it.", cause=plain_of(self))
 
     def after_finding(self, summary: str) -> Statement:
         """This doubt, preceded by the suspected violation that it is about.
 
         The fact ``caveat`` keeps it alone.
         """
-        return Statement(self.code, f"{summary} {self}", **{**self.facts, "caveat": str(self)})
+        cause = self.facts.get("cause", plain_of(self))
+        again = f"{summary} But the doubt above applies here too."
+        return self.reworded(f"{summary} {self}", caveat=plain_of(self), cause=cause, again=again)
+
+    def belonging_to(self, subject: str) -> Statement:
+        """This reason about skipped input, with what the input may have recorded."""
+        sentence = f"{self}, which may belong to {subject}"
+        return self.reworded(sentence, cause=plain_of(self), subject=subject)
+
+
+def worded(stored: str, plain: str) -> Statement:
+    """A step or a condition of a guess, with the plain words for the usual output."""
+    return Statement(Assumed.READER, stored, plain=plain)
 
 
 def code_of(statement: str) -> str:
@@ -151,6 +230,32 @@ def facts_of(statement: str) -> Mapping[str, Any]:
     return statement.facts if isinstance(statement, Statement) else {}
 
 
+def key_of(statement: str) -> str:
+    """The `Key` of a statement, or an empty string."""
+    return str(facts_of(statement).get("key", ""))
+
+
+def plain_of(statement: str) -> str:
+    """A statement in the words of the usual output."""
+    return str(facts_of(statement).get("plain", statement))
+
+
+def with_its_step(reason: str) -> str:
+    """A reason in plain words with its own step, for an output that lists no steps."""
+    step = facts_of(reason).get("step")
+    return f"{plain_of(reason).removesuffix('.')}; {step}" if step else plain_of(reason)
+
+
 def has_code(statements: Iterable[str], code: Code) -> bool:
     """Whether any of the statements has this code."""
     return any(code_of(statement) == code for statement in statements)
+
+
+def has_key(statements: Iterable[str], key: Key) -> bool:
+    """Whether any of the statements has this key."""
+    return any(key_of(statement) == key for statement in statements)
+
+
+def without_key(statements: Iterable[str], key: Key) -> tuple[str, ...]:
+    """The statements that do not have this key."""
+    return tuple(statement for statement in statements if key_of(statement) != key)

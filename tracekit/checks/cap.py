@@ -311,7 +311,9 @@ def cap(p: Partitions) -> Finding:
     """
     if not len(p.splits):
         why = Statement(
-            Why.FIELD_MISSING, "the partitions have no timestamps on the clients' clock"
+            Why.FIELD_MISSING,
+            "the partitions have no timestamps on the clients' clock",
+            step="log when each partition begins and ends, by that clock",
         )
         return Finding(0, reasons=(why,))
 

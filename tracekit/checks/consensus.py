@@ -95,8 +95,9 @@ class Consensus(Timeline):
         if self.gaps.may_omit(len(unique(self.process[begins]))):
             return Statement(
                 Why.EVENTS_MISSING,
-                "not every process is known to record its input (declare the number of processes "
-                "with `n` in tracekit.run)",
+                "not every process is known to record its input",
+            ).with_step(
+                "declare the number of processes with `n` in tracekit.run", in_brackets=True
             )
         if len(self.inputs) < len(begins):
             return Statement(Why.FIELD_MISSING, "some inputs lack their value or their instance")

@@ -181,6 +181,8 @@ def in_time(d: Delays) -> Iterator[Finding]:
     undeclared = Statement(
         Why.UNDECLARED,
         "the clock skew between its sender and its receiver is not declared (bounds.skew_ns)",
+        plain="nothing says how far the clocks of its sender and its receiver may differ",
+        step="set assume.bounds.skew_ns in tracekit.toml",
     )
     yield Finding(total - len(unjudged), undecided=unjudged, why=undeclared)
 

@@ -221,9 +221,8 @@ def same_history(zab: Zab) -> Finding:
     doubts = why_incomplete(zab.execution, Scope("zab", ("zab.zxid",)))
     why = Statement(
         Why.EVENTS_MISSING,
-        "the logs differ before it, which a snapshot may explain (pass data folders that "
-        "include the snapshots)",
-    )
+        "the logs differ before it, which a snapshot may explain",
+    ).with_step("pass data folders that include the snapshots", in_brackets=True)
     return one(
         "previous",
         per=["zxid"],

@@ -18,7 +18,7 @@ import pyarrow.compute as pc
 
 from tracekit.base import exact_json
 from tracekit.base.arrays import Int64, concat, order_by
-from tracekit.base.statements import facts_of
+from tracekit.base.statements import Key, has_key
 from tracekit.base.words import count, listed
 from tracekit.english.outcomes import Meaning
 from tracekit.errors import TracekitError
@@ -112,7 +112,7 @@ def _without_presumed_failures(trace: Trace) -> Trace:
 def _with_settled_values(trace: Trace) -> Trace:
     """Jepsen tells 1 from 1.0, so equal numbers get one spelling, unless that is only a guess."""
     settled = settle_values(trace, trace.run.model)
-    is_guessed = any(facts_of(phrase).get("about") == "spelling" for phrase in settled.inferred)
+    is_guessed = has_key(settled.inferred, Key.SPELLING)
     return restore_spelling(trace) if is_guessed else settled
 
 

@@ -25,7 +25,7 @@ import pyarrow.compute as pc
 from tracekit.base import exact_json
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, unique
 from tracekit.base.exact_json import NUMBER
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key
 from tracekit.english.calls import ARITHMETIC, READS, WRITES
 from tracekit.history.canonical import canonical, has_unusual_numbers, json_text
 from tracekit.history.value_uses import Uses, uses_by_column
@@ -80,10 +80,10 @@ def _guess(evidence: str, are_apart: bool, reread: Callable[[], Trace]) -> Guess
         chosen = "two spellings of a number are different values"
         doubt = "a store may respell numbers"
         other = Alternative("they are one value", doubt, ONE_VALUE, reread, reverses=(VIOLATION,))
-        return Guess(Assumed.READER, chosen, evidence, TWO_VALUES, [other], about="spelling")
+        return Guess(Assumed.READER, chosen, evidence, TWO_VALUES, [other], key=Key.SPELLING)
     chosen = "two spellings of a number are one value"
     other = Alternative("they are different values", evidence, TWO_VALUES, reread)
-    return Guess(Assumed.READER, chosen, "assumed", ONE_VALUE, [other], about="spelling")
+    return Guess(Assumed.READER, chosen, "assumed", ONE_VALUE, [other], key=Key.SPELLING)
 
 
 def _with_values(trace: Trace, steps: ListColumn | None, new: Mapping[str, Column | None]) -> Trace:

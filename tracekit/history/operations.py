@@ -21,6 +21,13 @@ from tracekit.order.happens_before import HappensBefore
 from tracekit.order.messages.matching import match
 from tracekit.order.physical_clocks.shared_clock import Basis, compare_clocks
 from tracekit.order.physical_clocks.skew import Skew
+from tracekit.order.physical_clocks.sources import (
+    BY_INDEX,
+    BY_ROWS,
+    BY_SIMULATOR,
+    ONE_CLOCK,
+    assume_order,
+)
 from tracekit.order.precedence.real_time import has_file_order, rank_clocks
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.building.assemble import advances
@@ -91,12 +98,17 @@ class TimeSource:
                 "real time: file order",
                 "assumed to come from one recorder",
                 "record time_ns or index",
+                **BY_ROWS.facts,
             )
         if self.assumed:
             return Guess(
-                Assumed.REAL_TIME, "real time: one shared clock", "assumed", "--skew DURATION"
+                Assumed.REAL_TIME,
+                "real time: one shared clock",
+                "assumed",
+                "--skew DURATION",
+                **ONE_CLOCK.facts,
             )
-        return Statement(Assumed.REAL_TIME, f"real time: {self.description}")
+        return assume_order("real time", self.description)
 
     @property
     def is_unknown(self) -> bool:
@@ -104,7 +116,7 @@ class TimeSource:
         return self.column is None and self.skew_ns is None
 
 
-FILE_ORDER = TimeSource(None, "file order (assumed to come from one recorder)", assumed=True)
+FILE_ORDER = TimeSource(None, BY_ROWS, assumed=True)
 NO_ORDER = TimeSource(None, "the logs have no timestamps", skew_ns=None)
 
 
@@ -607,9 +619,9 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
     name, column = (whole or recorded)[0]
     known = None if whole else column.filled
     if name == "index":
-        return TimeSource(name, "index (one recorder)"), column.array, known
+        return TimeSource(name, BY_INDEX), column.array, known
     if name == "true_time_ns":
-        return TimeSource(name, "the simulator's clock"), column.array, known
+        return TimeSource(name, BY_SIMULATOR), column.array, known
     return _client_clocks(trace, unique(trace.process[rows]), skew_ns, order), column.array, known
 
 
@@ -626,11 +638,11 @@ def _client_clocks(
         description = "messages show that the clients' clocks differ"
     elif assumed or 0 < max(roundings, default=0) == clocks.declared_ns:
         # The reader may have set the bound.
-        description = "one shared clock (assumed)"
+        description = ONE_CLOCK
     elif clocks.declared_ns is not None:
         description = f"clocks that differ by at most {duration(clocks.declared_ns)} (declared)"
     elif domains == 1:
-        description = "one shared clock (declared)"
+        description = Statement(Assumed.REAL_TIME, "one shared clock (declared)", routine=True)
     else:
         description = f"{domains} clocks with unbounded skew (declared)"
     overridden = skew_ns not in (0, clocks.declared_ns)

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Statement, plain_of, worded
 from tracekit.base.words import count
 from tracekit.inputs.find.paths import matches, matches_a_file
 from tracekit.inputs.settings import Settings, overlay
@@ -81,7 +81,9 @@ class Config:
         used = [_in_words(key, written[key]) for key in in_effect]
         if kept := _keep_checks(written, self.given):
             used.append(_in_words("check", kept))
-        return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
+        sentence = f"{self.path} sets {', '.join(used)}"
+        plain = f"{self.path} sets {', '.join(map(plain_of, used))}"
+        return (Statement(Assumed.SETTINGS, sentence, plain=plain),) if used else ()
 
     def unused(self, files: Sequence[str]) -> list[str]:
         """A note for each setting without effect.
@@ -159,5 +161,6 @@ def _field(key: str) -> str:
 def _in_words(key: str, value: Any) -> str:
     """Words a setting. Templates are only counted, because READ lists them."""
     if key in ("line", "lines"):
-        return f"the meaning of {count(len(value), 'kind')} of line"
+        stored = f"the meaning of {count(len(value), 'kind')} of line"
+        return worded(stored, count(len(value), "template"))
     return f"{key} = {json.dumps(value)}"

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin
+from tracekit.base.statements import Statement, Why, facts_of
 from tracekit.errors import nearest
 from tracekit.execution import Execution
 from tracekit.history.models import UNKNOWN
@@ -27,6 +28,11 @@ LITERAL = re.compile(r"-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null|[\[{].*")
 
 class NotRecorded(AttributeError):
     """A monitor needs a field that an event lacks, so its verdict is unknown."""
+
+    @property
+    def reason(self) -> Statement:
+        """The message as a reason, with its facts."""
+        return Statement(Why.FIELD_MISSING, str(self), **facts_of(self.args[0]))
 
 
 @dataclass(frozen=True)
@@ -200,10 +206,8 @@ class EventTable:
         if field in names or not names:
             return field
         if len(names) > 1:
-            raise NotRecorded(
-                f"{field} may mean {' or '.join(names)}; write it in full, "
-                f'as in event["{names[0]}"]'
-            )
+            why = Statement(Why.FIELD_MISSING, f"{field} may mean {' or '.join(names)}")
+            raise NotRecorded(why.with_step(f'write it in full, as in event["{names[0]}"]'))
         return names[0]
 
     def _values(self, name: str, rows: Int64) -> list[Any]:
@@ -269,12 +273,14 @@ class Event:
             trace = self._table.trace
             names = [name.removeprefix(RECORD_KEY) for name in trace.fields(rows_of(self)[1])]
             recorded = {name.rpartition(".")[2]: name for name in names}
-            near = "".join(
-                f" (did you mean {recorded[name]}?)" for name in nearest(field, recorded, 1)
-            )
-            if not near and trace.run.is_described:
-                near = f" (if its line has that key, add {field}={{{field}}} after the verb)"
-            raise NotRecorded(f"{field} is not recorded at {self}{near}")
+            why = Statement(Why.FIELD_MISSING, f"{field} is not recorded at {self}")
+            if near := [recorded[name] for name in nearest(field, recorded, 1)]:
+                step = f"replace {field} with {near[0]} in the monitor"
+                why = why.reworded(f"{why} (did you mean {near[0]}?)", step=step)
+            elif trace.run.is_described:
+                step = f"if its line has that key, add {field}={{{field}}} after the verb"
+                why = why.with_step(step, in_brackets=True)
+            raise NotRecorded(why)
         return value
 
     def __getattr__(self, field: str) -> Any:

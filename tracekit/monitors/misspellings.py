@@ -38,7 +38,10 @@ class Misspellings:
         if not meant:
             return
         clauses = (f"`{name}` (did you mean `{near[0]}`?)" for name, near in meant.items())
-        self.doubt = Statement(Why.AMBIGUOUS, f"no event is named {' or '.join(clauses)}")
+        step = ", and ".join(f"replace `{name}` with `{near[0]}`" for name, near in meant.items())
+        self.doubt = Statement(
+            Why.AMBIGUOUS, f"no event is named {' or '.join(clauses)}", step=step
+        )
         missed = select(execution, [Pattern(tuple(near), {}) for near in meant.values()])
         try:
             self._groups = set(partition(list(missed), per))

@@ -14,6 +14,7 @@ from tracekit.checks.rules.real_time import RealTime
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.monitors.events import Event, happens_before, is_operation, rows_of
+from tracekit.order.physical_clocks.sources import ONLY_MESSAGES
 
 Window = tuple[float, float]
 """The earliest and the latest time at which an event may have taken effect, inclusive."""
@@ -32,7 +33,7 @@ def recorded_windows(
     time = RealTime(timeline, at.ravel(), in_file_order=all(map(is_operation, events)))
     times = time.moments(at)
     if times is None:
-        return dict.fromkeys(events, ANY_TIME), "happens-before only"
+        return dict.fromkeys(events, ANY_TIME), ONLY_MESSAGES
     moments, skew = times
     return {
         e: (start, end + skew) for e, (start, end) in zip(events, moments.tolist(), strict=True)

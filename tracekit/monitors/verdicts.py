@@ -24,6 +24,7 @@ from tracekit.monitors.schedule import ANY_TIME, Schedule, Window, recorded_wind
 from tracekit.monitors.search import Search
 from tracekit.monitors.specification import Specification
 from tracekit.monitors.unlinked import ADVICE, Questions
+from tracekit.order.physical_clocks.sources import assume_order
 from tracekit.results import CheckResult, Violation
 
 Monitor = Rule | type[Specification]
@@ -70,9 +71,7 @@ class Findings:
                 self.note(violations=[describe()])
         elif not self.result.suspected:
             violation = describe()
-            why = doubt.reworded(f"But {doubt}, which may explain it.").after_finding(
-                violation.summary
-            )
+            why = doubt.as_caveat().after_finding(violation.summary)
             self.note(suspected=[violation], reasons=[why])
 
     def block_pass(self, misspelled: Statement | None, unlinked: Statement | None) -> None:
@@ -125,7 +124,7 @@ def as_check(name: str, monitor: Monitor) -> Check:
                 else:
                     _validate(execution, name, monitor, events, findings, Budget(options.budget_s))
         except NotRecorded as error:
-            findings.note(reasons=[Statement(Why.FIELD_MISSING, str(error))])
+            findings.note(reasons=[error.reason])
         except OutOfTime:
             findings.note(
                 reasons=[
@@ -181,7 +180,7 @@ def _apply(execution: Execution, rule: Rule, events: list[Event], findings: Find
             if questions.doubt:
                 doubts[label] = questions.doubt
     except NotRecorded as error:
-        findings.note(reasons=[Statement(Why.FIELD_MISSING, str(error))])
+        findings.note(reasons=[error.reason])
 
     # This comes last, since a rule may remember the groups that it has seen.
     for label, own in suspects.items():
@@ -223,7 +222,7 @@ def _validate(
 
     windows, clock = _windows(execution, specification, list(actions))
     findings.result = replace(findings.result, method="search for a behavior of your specification")
-    findings.note(rests_on=[Statement(Assumed.REAL_TIME, f"time windows: {clock}")])
+    findings.note(rests_on=[assume_order("time windows", clock)])
     used = {method for methods in actions.values() for method in methods}
     unused = [method.__name__ for method in dict.fromkeys(declared) if method not in used]
     if unused:

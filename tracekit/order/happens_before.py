@@ -44,7 +44,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Rows, concat, factorize, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import installed
-from tracekit.base.statements import Assumed, Link, Statement
+from tracekit.base.statements import Assumed, Link, Statement, facts_of, worded
 from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
 from tracekit.order.messages.matching import Messages, Origin, deduce
@@ -321,7 +321,9 @@ class HappensBefore:
 
         The result is ``order: message ids`` or ``order: vector clocks (...)``.
         """
-        return Statement(Assumed.ORDER, f"order: {self._describe_edges()}")
+        edges = self._describe_edges()
+        facts = {"plain": f"messages are matched by {edges}", **facts_of(edges)}
+        return Statement(Assumed.ORDER, f"order: {edges}", **facts)
 
     def _describe_edges(self) -> str:
         if self.recovered is not None:
@@ -336,7 +338,8 @@ class HappensBefore:
                     f"{count(doubtful, 'message event')} could not be matched, "
                     "because earlier ones may be missing"
                 )
-            return f"within processes only ({why})"
+            plain = f"only each process's own order is known ({why})"
+            return worded(f"within processes only ({why})", plain)
 
         unknown = int(
             np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0))
@@ -346,10 +349,12 @@ class HappensBefore:
             return f"the peers, types and fields of messages{unmatched}"
         if self.messages.origin is Origin.STAMPED:
             return f"the timestamps that messages carried{unmatched}"
+        if self.messages.identified and unknown:
+            plain = f"the send is missing for {count(unknown, 'received message')}"
+            return worded(f"message ids ({unknown:,} receives have no recorded send)", plain)
         if self.messages.identified:
-            return "message ids" + (
-                f" ({unknown:,} receives have no recorded send)" if unknown else ""
-            )
+            plain = "messages are matched by their ids"
+            return Statement(Assumed.ORDER, "message ids", plain=plain, obvious=True)
         if doubtful:
             left_out = f"; {doubtful:,} left out, because earlier ones may be missing"
         else:

@@ -10,12 +10,13 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from tracekit.base.statements import Key, Statement, Why
 from tracekit.base.words import count
 from tracekit.record.calling import Caller, Calling
 from tracekit.record.clients import without_passwords
 from tracekit.record.workloads import Outcome, Request
 from tracekit.trace.builder import TraceBuilder
-from tracekit.trace.run import NOT_READ_BACK, Run
+from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
@@ -135,10 +136,9 @@ class History:
         unread = self.count_unread_writes()
         if not (self.awaits_read_back and unread):
             return ""
-        return (
-            f"{NOT_READ_BACK} {unread:,} of "
-            f"{count(self._acknowledged_writes.total(), 'acknowledged write')}"
-        )
+        writes = count(self._acknowledged_writes.total(), "acknowledged write")
+        sentence = f"the recording did not read back {unread:,} of {writes}"
+        return Statement(Why.OPEN_QUESTION, sentence, key=Key.NOT_READ_BACK)
 
     def close(self) -> None:
         """Ignores all later events, so pending calls stay pending."""

@@ -1,4 +1,4 @@
-"""Words what a verdict rests on: what became of the input's lines, and what was assumed.
+"""Words what a verdict rests on: what became of the input's lines, and how the run was cut.
 
 Without ``-v``, the terminal shows only what could reveal a misreading.
 """
@@ -11,18 +11,11 @@ from dataclasses import replace
 from itertools import groupby
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.verdicts.doubts import fork_of
 from tracekit.base.line_options import OPTION
-from tracekit.base.statements import Assumed, code_of, facts_of
+from tracekit.base.statements import facts_of, plain_of
 from tracekit.base.words import as_sentence, clean, count, listed, wrapped
+from tracekit.report.assumptions import list_all, list_telling
 from tracekit.report.finding import LABEL, labelled_block, wrap_commands
-from tracekit.report.plain_words import (
-    CALLS_BY_LINES,
-    END_UNMARKED,
-    EVENTS_BY_LINES,
-    reword,
-    reword_assumptions,
-)
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import (
     BY_CELLS,
@@ -31,10 +24,10 @@ from tracekit.trace.provenance.accounts import (
     UNMATCHED,
     Account,
     Shape,
+    TemplateUse,
     joint_uses,
     rank_unmatched,
 )
-from tracekit.trace.provenance.guesses import Guess, guesses_among
 from tracekit.trace.run import PROGRESS
 
 SHOWN_SHAPES = 3
@@ -42,22 +35,6 @@ SHOWN_HARMLESS = 10
 SHOWN_INPUTS = 3
 MIN_LIKENESS = 0.3
 """Lines with less of a template's words are listed only on request."""
-RECORDED = (Assumed.MODEL, Assumed.REAL_TIME, Assumed.ORDER, Assumed.SESSIONS)
-"""The subjects of the assumptions that a healthy run lists only if they are guesses or caveats."""
-ROUTINE = (
-    "times without a zone are UTC",
-    "times without a date enter a new day",
-    "times without a year enter a new year",
-    "the logs are one run",
-    "identical lines are separate events",
-    "messages that fit no template of the mapping",
-    "each process's events are ordered by its own clock component",
-    "schema version ",
-)
-"""How the assumptions begin that nearly every input of their kind has. They are told by their
-words, because a converted file stores some of them as plain strings."""
-ROUTINE_UNLESS_VIOLATED = ("the recording is complete", "events are in the order of their lines")
-"""These are the first to question about a violation that seems false."""
 
 
 def describe_accounts(
@@ -100,7 +77,7 @@ def describe_accounts(
         *lines,
         *_describe_templates([one for one in accounts if lists_templates or not one.is_described]),
         *_describe_unmatched(accounts, verbose),
-        *(note if verbose else reword(note) for note in _notes(accounts)),
+        *(note if verbose else plain_of(note) for note in _notes(accounts)),
     ]
 
 
@@ -117,7 +94,7 @@ def _describe_shape(label: str, shape: Shape) -> str:
 def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
     """Yields each template with its count, and how one of its lines was understood."""
     for use in joint_uses(account for account in accounts if account.is_described):
-        yield clean(f"{use.count:,} × {use.line}")
+        yield _count_matches(use)
         if use.understood:
             yield clean(f"    {use.place}  {use.understood}")
     tables = (one for one in accounts if one.reader == OPTION and one.not_understood)
@@ -126,7 +103,11 @@ def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
     guessed = joint_uses(account for account in accounts if account.reader == DRAFTED)
     if guessed:
         yield "guessed templates:"
-    yield from (clean(f"{use.count:,} × {use.line}") for use in guessed if use.count)
+    yield from (_count_matches(use) for use in guessed if use.count)
+
+
+def _count_matches(use: TemplateUse) -> str:
+    return clean(f"{use.count:,} × {use.line}")
 
 
 def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[str]:
@@ -222,15 +203,15 @@ def assumptions_block(
         if verbose or not any(one in sentence for sentence in already_shown)
     ]
     if broken:
-        blocks.append(labelled_block("BROKEN", [" ".join(map(as_sentence, broken))], width))
-    assumptions = "; ".join(_assumptions(result, verbose))
+        blocks.append(labelled_block("CAVEAT", [" ".join(map(as_sentence, broken))], width))
+    assumptions = "; ".join(list_all(result) if verbose else list_telling(result))
     if assumptions or verbose:
         text = assumptions or "nothing beyond what is recorded or declared"
         blocks.append(labelled_block("ASSUMES", [text], width))
     if verbose and result.not_checked:
         blocks.append(labelled_block("NOT CHECKED", ["; ".join(result.not_checked)], width))
     if result.again and (verbose or not result):
-        blocks.append(f"{'RECORDED BY':<{LABEL}}{clean(result.again)}   (says the trace)")
+        blocks.append(f"{'RECORDED BY':<{LABEL}}{clean(result.again)}   (quoted from the file)")
     return "\n".join(filter(None, blocks))
 
 
@@ -246,12 +227,13 @@ def _read_block(result: RunResult, verbose: bool, width: int, lists_templates: b
         accounts, verbose, 1 if result else SHOWN_INPUTS, advice, lists_templates
     )
     dismissals = {shape.dismiss for account in accounts for shape in account.shapes}
-    templates = {clean(line) for line in lines if re.match(r"[\d,]+ × ", line)}
+    templates = set(map(_count_matches, joint_uses(accounts)))
+    notes = {note if verbose else plain_of(note) for note in _notes(accounts)}
     rows = []
     for line in lines:
         if line in dismissals | templates:
             rows.append(line)
-        elif line.startswith("to "):  # It offers a command.
+        elif line in notes:  # It may offer a command.
             rows += wrap_commands(clean(line), width - LABEL)
         else:
             rows += wrapped(clean(line), width - LABEL)
@@ -275,74 +257,3 @@ def describe_cuts(result: RunResult) -> list[str]:
         horizon = "" if cut.horizon is None else f", horizon {cut.horizon:,}"
         lines.append(f"{', '.join(names)}: {cut.cut}, {size}{count(cut.largest, 'event')}{horizon}")
     return lines
-
-
-def _assumptions(result: RunResult, verbose: bool) -> list[str]:
-    """What the verdicts assume, with the choices of a draft in one phrase."""
-    if not verbose:
-        return reword_assumptions(_select_telling(result), has_own_index=_has_own_index(result))
-    phrases = list(result.rests_on)
-    drafted = {guess: guess.chosen for guess in guesses_among(phrases) if "drafted" in guess.facts}
-    others = [phrase for phrase in phrases if phrase not in drafted]
-    if not drafted:
-        return others
-    return [f"in the drafted mapping, {', '.join(drafted.values())}", *others]
-
-
-def _has_own_index(result: RunResult) -> bool:
-    """Whether the user knows `index` as a field of the input."""
-    is_by_lines = any(
-        reword(one).startswith((EVENTS_BY_LINES, CALLS_BY_LINES)) for one in result.rests_on
-    )
-    chosen = {facts_of(one).get("drafted") for one in result.rests_on}
-    is_guessed = any(account.reader == DRAFTED for account in result.trace.accounts)
-    is_described = any(account.is_described for account in result.trace.accounts)
-    return "index" in chosen or not (is_by_lines or is_guessed or is_described)
-
-
-def _select_telling(result: RunResult) -> list[str]:
-    """Leaves out the assumptions that are routine, or that only measurements make.
-
-    A pass also leaves out what the recording states.
-    """
-    left_out: set[str] = set()
-    if result.required:
-        left_out.update(one for check in result.checks for one in check.rests_on)
-    for check in result.checks:
-        if check.required or check.verdict is Verdict.VIOLATED:
-            left_out.difference_update(check.rests_on)
-    if result.verdict is Verdict.HOLDS:
-        left_out.update(filter(_is_recorded, result.rests_on))
-
-    if result.verdict is Verdict.UNKNOWN:
-        left_out.add(END_UNMARKED)  # A reason says so where it matters.
-        left_out.update(_spelled_out(result))
-
-    routine: tuple[str, ...] = ROUTINE
-    if result.verdict is not Verdict.VIOLATED:
-        routine += ROUTINE_UNLESS_VIOLATED
-    return [one for one in result.rests_on if one not in left_out and not one.startswith(routine)]
-
-
-def _spelled_out(result: RunResult) -> list[Guess]:
-    """The guesses that the reasons for UNKNOWN have already named."""
-    reasons = (reason for check in result.required for reason in check.reasons)
-    named = {fork.chosen for fork in map(fork_of, reasons) if fork}
-    return [guess for guess in guesses_among(result.rests_on) if guess.chosen in named]
-
-
-def _is_recorded(assumption: str) -> bool:
-    """Whether an assumption only names its source.
-
-    Examples are ``order: message ids`` and ``model: kv (declared)``.
-    """
-    is_plain = (
-        re.fullmatch(r"[^(\d]*(?: \((?:declared|one recorder|replica\.server)\))?", assumption)
-        is not None
-    )
-    is_declared = assumption.endswith("(declared)")
-    return (
-        is_plain
-        and (is_declared or code_of(assumption) in RECORDED)
-        and not isinstance(assumption, Guess)
-    )

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from tracekit.analysis.result import RunResult
-from tracekit.base.statements import Why, code_of, facts_of
+from tracekit.base.statements import facts_of
 from tracekit.results import CheckResult, Verdict
 
 RAFT_PROPERTIES = {
@@ -76,11 +76,11 @@ def uncovered_raft_properties(result: RunResult) -> Iterator[tuple[str, str]]:
 
 
 def _why_undecided(check: CheckResult) -> str:
-    lacks_fields = [reason for reason in check.reasons if code_of(reason) is Why.FIELD_MISSING]
+    lacking = {facts_of(reason).get("lacks") for reason in check.reasons}
     if any(facts_of(reason).get("undescribed") for reason in check.reasons):
         return "not all changes of the logs are described"
     for field, words in WITHOUT_FIELD.items():
-        if any(f"{field} is not recorded" in one or f"({field}" in one for one in lacks_fields):
+        if field in lacking:
             return words
     if check.reasons:
         return "the recording shows too little (-v says what is missing)"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from tracekit.base.statements import plain_of
 from tracekit.base.words import Style, clean, plain, wrapped
 from tracekit.results import finding
 
@@ -39,7 +40,10 @@ def explanation_text(explanation: Explanation, width: int = 100, style: Style = 
             mark = style("   <- this one", "dim") if step.event == subject.event else ""
             lines.append(f"    {number}  {_line(step, widest)}{mark}")
     if explanation.rests_on:
-        lines += ["", *wrapped(clean(f"assumes: {'; '.join(explanation.rests_on)}"), width)]
+        lines += [
+            "",
+            *wrapped(clean(f"assumes: {'; '.join(map(plain_of, explanation.rests_on))}"), width),
+        ]
     return "\n".join(lines)
 
 

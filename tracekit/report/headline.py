@@ -17,7 +17,7 @@ from tracekit.base.statements import facts_of
 from tracekit.base.words import count, listed
 from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import DURABILITY, examined
-from tracekit.results import CUT_UNCHECKED, CheckResult, Verdict
+from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import PROGRESS
 
 FAMILY_NAMES = {
@@ -276,7 +276,11 @@ class CheckedPart(NamedTuple):
 
 def checked_part(check: CheckResult) -> CheckedPart | None:
     """Returns what was checked about snapshots, if that leaves out their cuts or their totals."""
-    if check.check == "snapshot.chandy-lamport" and check.remark.endswith(CUT_UNCHECKED):
+    if (
+        check.check == "snapshot.chandy-lamport"
+        and check.examined
+        and not check.examined.get("cuts")
+    ):
         rule = "Markers follow the Chandy-Lamport rules. The log has no other messages."
         return CheckedPart(CHECK_NAMES[check.check], rule)
     if check.check != "snapshot.consistent" or not check.examined.get("snapshots"):

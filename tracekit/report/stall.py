@@ -79,7 +79,8 @@ def group_quotes(stall: Stall) -> list[tuple[str, list[Quote]]]:
 def _introduce(quotes: list[Quote], stall: Stall) -> str:
     names = sorted({name for quote in quotes for name in quote.processes})
     is_named = all(quote.processes for quote in quotes) and len(names) <= MAX_NAMED
-    by = f" by {listed(list(map(short_id, names)))}" if is_named else ""
+    who = listed(list(map(short_id, names))) if is_named else ""
+    by = who and f" by {who}"
     has_point = bool(stall.waiting)
     return {
         "last": f"No more lines{by} were found after:",
@@ -88,7 +89,7 @@ def _introduce(quotes: list[Quote], stall: Stall) -> str:
         "blocked": "Goroutines are blocked at:",
         "tester": "The test says:",
         "before": "The last line before it:",
-        "panic": f"The fatal error{by.replace(' by ', ' of ')}:",
+        "panic": f"The fatal error of {who}:" if who else "The fatal error:",
     }[quotes[0].role]
 
 

@@ -12,7 +12,7 @@ from dataclasses import replace
 from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import NOT_CHECKED
-from tracekit.base.statements import facts_of
+from tracekit.base.statements import Key, facts_of, key_of, with_its_step
 from tracekit.base.words import Style, clean, count, listed, plain, wrapped
 from tracekit.checks.consistency import ladder
 from tracekit.report.accounts import assumptions_block
@@ -31,13 +31,7 @@ from tracekit.report.headline import (
     verdict_line,
     what_holds,
 )
-from tracekit.report.measurements import (
-    ABOUT_ELECTIONS,
-    extent,
-    faults,
-    measured,
-    notable,
-)
+from tracekit.report.measurements import ABOUT_ELECTIONS, extent, faults, measured, notable
 from tracekit.results import CheckResult, Verdict, Violation, finding
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind
@@ -195,7 +189,7 @@ def gist(check: CheckResult) -> str:
     """One sentence: the first violation, else why the verdict is unknown, else the measurement."""
     if check.violations:
         return sentences(check.violations[0].summary)[0]
-    return next(iter(check.reasons), check.remark)
+    return next(map(with_its_step, check.reasons), check.remark)
 
 
 def failed_checks(result: RunResult) -> list[CheckResult]:
@@ -474,14 +468,14 @@ def _undescribed_block(result: RunResult, width: int) -> str:
     if not any(account.is_described for account in result.trace.accounts):
         return ""
     if all(check.verdict is Verdict.NOT_APPLICABLE for check in result.required):
-        to_describe = [one for one in result.not_checked if "(describe " in one]
+        to_describe = [one for one in result.not_checked if key_of(one) == Key.TO_DESCRIBE]
         return labelled_block("NOT CHECKED", to_describe, width)
 
     rules = defaultdict(list)
     for check in result.checks:
         for reason in check.reasons:
             if not check.required and facts_of(reason).get("undescribed"):
-                rules[reason].append(check.check)
+                rules[with_its_step(reason)].append(check.check)
     return "\n".join(
         labelled_block("UNDECIDED", [f"{', '.join(names)}, because {reason}"], width)
         for reason, names in rules.items()

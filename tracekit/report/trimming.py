@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from tracekit.analysis.result import RunResult
-from tracekit.report.plain_words import OPTIONAL_CHECKS
+from tracekit.base.statements import Key, facts_of, without_key
 from tracekit.trace.provenance.accounts import Account
 
 
@@ -21,8 +21,9 @@ class Trimmed(NamedTuple):
 
 def trim_stepwise(result: RunResult) -> Iterator[Trimmed]:
     """Yields ever shorter ways to show a result."""
-    reasons = " ".join(reason for check in result.required for reason in check.reasons)
-    result = _with_accounts(result, lambda account: _without_repeats(account, reasons))
+    facts = (facts_of(reason) for check in result.required for reason in check.reasons)
+    quoted = {own["quotes"][1] for own in facts if "quotes" in own}
+    result = _with_accounts(result, lambda account: _without_repeats(account, quoted))
     yield Trimmed(result)
 
     result = _with_accounts(result, _without_examples)
@@ -36,11 +37,11 @@ def _with_accounts(result: RunResult, change: Callable[[Account], Account]) -> R
     return replace(result, trace=replace(result.trace, accounts=accounts))
 
 
-def _without_repeats(account: Account, reasons: str) -> Account:
+def _without_repeats(account: Account, quoted: set[str]) -> Account:
     """Drops the lines that the reasons quote, and the offer to check even more."""
-    shapes = (one for one in account.shapes if one.dismiss or f" {one.place}: " not in reasons)
-    notes = (note for note in account.notes if not note.startswith(OPTIONAL_CHECKS))
-    return replace(account, shapes=tuple(shapes), notes=tuple(notes))
+    shapes = (one for one in account.shapes if one.dismiss or one.place not in quoted)
+    notes = without_key(account.notes, Key.OPTIONAL_CHECKS)
+    return replace(account, shapes=tuple(shapes), notes=notes)
 
 
 def _without_examples(account: Account) -> Account:

@@ -2,29 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.verdicts.doubts import SUSPECTED, fork_of
-from tracekit.base.statements import Statement, facts_of
+from tracekit.base.statements import Statement, facts_of, plain_of
 from tracekit.base.words import Style, clean, count, listed, wrapped
 from tracekit.report.finding import LABEL, wrap_commands
 from tracekit.report.measurements import NOTHING_EXAMINED, extent
-from tracekit.report.next_steps import EXPLAIN, next_steps, split_instruction
-from tracekit.report.plain_words import reword_choice
+from tracekit.report.next_steps import EXPLAIN, next_steps
 from tracekit.results import CheckResult, Verdict
 
-MAY_BELONG = ", which may belong to "
-"""Each family reports the same skipped rows, and adds its own subject after these words."""
-GUESS = re.compile(r"The verdict depends on a guess: .+?\.(?= If )")
 TRY = "  try: "
-SKIPPED_ROWS = re.compile(
-    r"(?P<number>\S+) (?:rows? or fields? \w+ skipped|lines? \w+ not understood) "
-    r"\(first: (?P<place>[^\s,)]+)"
-)
 
 
 def unknown_blocks(
@@ -43,7 +33,7 @@ def unknown_blocks(
     """
     blocks = []
     for group in _group_related(checks):
-        steps = next_steps(group, _templates_of(result))
+        steps = next_steps(group, _has_templates(result))
         if verbose:
             steps += [step for check in group for step in check.tried if step.startswith(EXPLAIN)]
             reasons = _list_reasons(group, group, width, names_all=True)
@@ -60,12 +50,12 @@ def unknown_blocks(
 
 def steps_for_all(checks: Sequence[CheckResult], result: RunResult) -> list[str]:
     """The steps that `unknown_blocks` spreads over its blocks."""
-    templates = _templates_of(result)
-    return [step for group in _group_related(checks) for step in next_steps(group, templates)]
+    groups = _group_related(checks)
+    return [step for group in groups for step in next_steps(group, _has_templates(result))]
 
 
-def _templates_of(result: RunResult) -> list[str]:
-    return [use.line for account in result.trace.accounts for use in account.templates]
+def _has_templates(result: RunResult) -> bool:
+    return any(account.templates for account in result.trace.accounts)
 
 
 def _group_related(checks: Sequence[CheckResult]) -> list[list[CheckResult]]:
@@ -86,7 +76,7 @@ def _group_related(checks: Sequence[CheckResult]) -> list[list[CheckResult]]:
 
 def _ties(check: CheckResult) -> set[str]:
     """What a check may have in common with others."""
-    doubts = map(_doubt_of, _reasons(check))
+    doubts = map(_cause_of, _reasons(check))
     return {check.check.partition(".")[0], *doubts, *check.tried}
 
 
@@ -137,73 +127,50 @@ def _hang(label: str, lines: Sequence[str]) -> list[str]:
 
 
 def _in_plain_words(check: CheckResult) -> CheckResult:
-    """Rewords a check's reasons, and drops what its steps or its other reasons say."""
-    reasons = []
-    for reason in check.reasons:
-        if _is_quoted_by_another(reason, check.reasons):
-            continue
-        plain, _ = split_instruction(reason)
-        if (fork := fork_of(reason)) and not reason.startswith(SUSPECTED):
-            plain = plain.replace(fork.chosen, reword_choice(fork.chosen), 1)
-        reasons.append(reason.reworded(plain) if isinstance(reason, Statement) else plain)
+    """Rewords a check's reasons, and drops those that only count lines which another one quotes."""
+    quoted = {facts_of(reason).get("quotes") for reason in check.reasons}
+    reasons = [
+        reason.reworded(plain_of(reason)) if isinstance(reason, Statement) else reason
+        for reason in check.reasons
+        if facts_of(reason).get("counts", ()) not in quoted or "caveat" in facts_of(reason)
+    ]
     return replace(check, reasons=tuple(reasons))
-
-
-def _is_quoted_by_another(reason: str, reasons: Sequence[str]) -> bool:
-    """Whether a reason counts skipped rows, and another one quotes the same lines."""
-    skipped = SKIPPED_ROWS.match(reason)
-    return skipped is not None and any(
-        other.startswith(f"{skipped['number']} line") and f" {skipped['place']}: " in other
-        for other in reasons
-    )
 
 
 def _group_reasons(checks: Sequence[CheckResult]) -> dict[tuple[str, ...], list[str]]:
     """The distinct reasons, by the names of the checks that give them."""
-    names_by_cause = defaultdict(list)
-    wordings_by_cause = defaultdict(list)
+    names_by_stem = defaultdict(list)
+    wordings_by_stem = defaultdict(list)
     for check in checks:
         for reason in _reasons(check):
-            cause = reason.partition(MAY_BELONG)[0]
-            names_by_cause[cause].append(check.check)
-            wordings_by_cause[cause].append(reason)
+            stem = reason.removesuffix(_subject_of(reason))
+            names_by_stem[stem].append(check.check)
+            wordings_by_stem[stem].append(reason)
 
     grouped = defaultdict(list)
-    for cause, names in names_by_cause.items():
-        grouped[tuple(dict.fromkeys(names))].append(_merge_subjects(wordings_by_cause[cause]))
+    for stem, names in names_by_stem.items():
+        grouped[tuple(dict.fromkeys(names))].append(_merge_subjects(stem, wordings_by_stem[stem]))
 
-    said: list[str] = []
+    said: set[str] = set()
     for reasons in grouped.values():
         for position, reason in enumerate(reasons):
-            reasons[position] = _refer_back(reason, said)
-            said.append(reason)
+            if _cause_of(reason) in said:
+                reasons[position] = facts_of(reason).get("again", reason)
+            said.add(_cause_of(reason))
     return grouped
 
 
-def _refer_back(reason: str, said: Sequence[str]) -> str:
-    """Shortens a reason whose doubt has been spelled out for another finding."""
-    if not any(_doubt_of(reason) == _doubt_of(earlier) for earlier in said):
-        return reason
-    if caveat := facts_of(reason).get("caveat"):
-        return reason.replace(caveat, "But the doubt above applies here too.")
-    if guess := GUESS.match(reason):
-        return reason.replace(guess[0], "The verdict also depends on the guess above.")
-    return reason
+def _cause_of(reason: str) -> str:
+    return str(facts_of(reason).get("cause", plain_of(reason)))
 
 
-def _doubt_of(reason: str) -> str:
-    """The part of a reason that is about the recording, and not about one check."""
-    if caveat := facts_of(reason).get("caveat"):
-        return str(caveat).removeprefix("But ").removesuffix(", which may explain it.")
-    if guess := GUESS.match(reason):
-        return guess[0]
-    return reason.partition(MAY_BELONG)[0]
+def _subject_of(reason: str) -> str:
+    """Each family reports the same skipped rows, and ends the reason with its own subject."""
+    subject: str = facts_of(reason).get("subject", "")
+    return subject if reason.endswith(subject) else ""
 
 
-def _merge_subjects(wordings: Sequence[str]) -> str:
+def _merge_subjects(stem: str, wordings: Sequence[str]) -> str:
     """``3 rows were skipped, which may belong to raft or smr``, from one such reason for each."""
-    subjects = [one.partition(MAY_BELONG)[2] for one in wordings if MAY_BELONG in one]
-    if not subjects:
-        return wordings[0]
-    cause = wordings[0].partition(MAY_BELONG)[0]
-    return cause + MAY_BELONG + listed(list(dict.fromkeys(subjects)), "or")
+    subjects = list(dict.fromkeys(map(_subject_of, wordings)))
+    return stem + listed(subjects, "or") if len(subjects) > 1 else wordings[0]

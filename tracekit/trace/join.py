@@ -17,9 +17,9 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import concat, unique
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Key, Statement, has_key, without_key
 from tracekit.errors import TracekitError
-from tracekit.trace.building.vectors import VECTORS, describes_components, reorder
+from tracekit.trace.building.vectors import VECTORS, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
 from tracekit.trace.origins.subjects import joint_claims, joint_questions
 from tracekit.trace.provenance.accounts import about_whole_run, joint_accounts
@@ -47,7 +47,9 @@ def with_coverage(trace: Trace, first: Mapping[str, int], mentioned: Iterable[st
     coverage: dict[str, Mapping[str, bool]] = {name: {"start": False, "end": True} for name in late}
     coverage.update((name, {"start": False, "end": False}) for name in absent)
     notes = tuple(
-        Statement(Assumed.READER, f"{what} of {_list(names)} are not recorded", about="coverage")
+        Statement(
+            Assumed.READER, f"{what} of {_list(names)} are not recorded", key=Key.ABSENT_EVENTS
+        )
         for what, names in (("the events", absent), ("the first events", late))
         if names
     )
@@ -65,14 +67,15 @@ def index_from_line_order(why: str = "", *, is_declared: bool = False) -> Statem
     return Statement(
         Assumed.READER,
         "events are in the order of their lines" + (f" ({why})" if why else ""),
-        about="index",
+        key=Key.LINE_ORDER,
+        routine=True,
         **({DECLARED: True} if is_declared else {}),
     )
 
 
 def has_line_order(trace: Trace) -> bool:
     """Whether the trace's `index` is only the order of its lines."""
-    return any(_is_about(phrase, "index") for phrase in trace.inferred)
+    return has_key(trace.inferred, Key.LINE_ORDER)
 
 
 def without_line_order(trace: Trace) -> Trace:
@@ -84,7 +87,7 @@ def _without_index(trace: Trace, *notes: str) -> Trace:
     return replace(
         trace,
         columns={name: column for name, column in trace.columns.items() if name != "index"},
-        inferred=(*(phrase for phrase in trace.inferred if not _is_about(phrase, "index")), *notes),
+        inferred=(*without_key(trace.inferred, Key.LINE_ORDER), *notes),
     )
 
 
@@ -159,7 +162,7 @@ def _with_one_system(traces: Sequence[Trace]) -> list[Trace]:
 def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Trace:
     traces = _disambiguate_sources(_without_own_index(traces))
     traces = keep_digits(traces)
-    if any(describes_components(phrase) for trace in traces for phrase in trace.inferred):
+    if any(has_key(trace.inferred, Key.COMPONENTS) for trace in traces):
         from tracekit.trace.building.components import share_names
 
         traces = share_names(traces)
@@ -175,7 +178,7 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
 
     column_names = dict.fromkeys(name for trace in traces for name in trace.columns)
     inferred = dict.fromkeys(
-        phrase for trace in traces for phrase in trace.inferred if not _is_about(phrase, "coverage")
+        phrase for trace in traces for phrase in without_key(trace.inferred, Key.ABSENT_EVENTS)
     )
     accounts = [account for trace in traces for account in trace.accounts]
     in_incomplete_logs = (first_seqs(trace) for trace in traces if not trace.complete)
@@ -234,11 +237,6 @@ def _new_codes(traces: Sequence[Trace], processes: Sequence[str]) -> list[NDArra
     """Returns, for each trace, the position of each of its processes in `processes`."""
     code_of = {name: code for code, name in enumerate(processes)}
     return [np.array([code_of[name] for name in trace.processes], np.int32) for trace in traces]
-
-
-def _is_about(inferred: str, subject: str) -> bool:
-    """Whether a reader's inference concerns a subject that joining works out again."""
-    return isinstance(inferred, Statement) and inferred.facts.get("about") == subject
 
 
 def _refuse_spans(traces: Sequence[Trace]) -> None:
@@ -483,7 +481,7 @@ def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mappin
     A process that has events is described only by the logs that contain them.
     """
     coverage: dict[str, Mapping[str, bool]] = {}
-    inferred = [any(_is_about(p, "coverage") for p in trace.inferred) for trace in traces]
+    inferred = [has_key(trace.inferred, Key.ABSENT_EVENTS) for trace in traces]
     for trace, guessed in zip(traces, inferred, strict=True):
         own = first_seqs(trace)
         for name, ends in trace.run.coverage.items():

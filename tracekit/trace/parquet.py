@@ -46,6 +46,7 @@ from tracekit.trace.tables.arrow_types import (
 from tracekit.trace.trace import (
     ROW_COUNT,
     ROW_NUMBER,
+    UNDECLARED,
     SetAside,
     SetAsides,
     Trace,
@@ -64,8 +65,6 @@ BYTES_PER_EVENT = 64
 """The memory that analyzing an event takes in addition to its columns."""
 BYTES_PER_CELL = 64
 """The same for a value of a table that is read with a mapping."""
-UNDECLARED = f"schema version {VERSION} (not declared)"
-"""What is inferred about a file that another program wrote."""
 Progress = Callable[[int, int], None]
 
 

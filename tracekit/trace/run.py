@@ -14,10 +14,7 @@ from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.base.statements import Statement, Why, facts_of
 from tracekit.errors import TracekitError
 from tracekit.trace.provenance.marks import DESCRIBED, PRINTED, Marks
-
-NOT_READ_BACK = "the recording did not read back"
-"""How an entry of `Run.unread` starts if it comes from ``tracekit record`` and not from a
-mapping."""
+from tracekit.trace.provenance.stored_sentences import load_question
 
 SUBJECTS = "subjects"
 """The fact of an open question that concerns only the checks of some subjects."""
@@ -45,7 +42,8 @@ def about_subjects(question: str, subjects: Collection[str]) -> str:
     """Limits a question to the checks of some subjects. Without any, it concerns every check."""
     if not subjects:
         return question
-    return Statement(Why.OPEN_QUESTION, question, **{SUBJECTS: tuple(sorted(subjects))})
+    facts = {**facts_of(question), SUBJECTS: tuple(sorted(subjects))}
+    return Statement(Why.OPEN_QUESTION, question, **facts)
 
 
 def names_check(claim: str, check: str) -> bool:
@@ -222,9 +220,11 @@ class Run:
             known[entry.name] = tuple(value) if isinstance(value, list) else value
 
         subjects = raw.pop(STORED_SUBJECTS, None)
-        if isinstance(subjects, dict) and all(map(_is_texts, subjects.values())):
-            for key in known.keys() & {"unsure", "unread"}:
-                known[key] = tuple(about_subjects(one, subjects.get(one, ())) for one in known[key])
+        if not isinstance(subjects, dict) or not all(map(_is_texts, subjects.values())):
+            subjects = {}
+        for key in known.keys() & {"unsure", "unread"}:
+            questions = map(load_question, known[key])
+            known[key] = tuple(about_subjects(one, subjects.get(one, ())) for one in questions)
         return cls(**known, other=raw)
 
     def to_json(self) -> str:

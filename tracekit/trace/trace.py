@@ -9,6 +9,7 @@ import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
+from fnmatch import fnmatchcase
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -20,7 +21,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.locations import parse_event
-from tracekit.base.statements import Statement, facts_of
+from tracekit.base.statements import Assumed, Key, Statement, Why, facts_of, key_of
 from tracekit.base.words import count, shorten
 from tracekit.errors import TracekitError, nearest
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
@@ -33,7 +34,7 @@ from tracekit.trace.provenance.guesses import (
     guesses_among,
     in_every_reading,
 )
-from tracekit.trace.provenance.skip_codes import count_by_code, skip_code
+from tracekit.trace.provenance.skip_codes import UNLISTED_VALUE, count_by_code, skip_code
 from tracekit.trace.run import DECLARED, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
@@ -42,6 +43,14 @@ if TYPE_CHECKING:
 
     from tracekit.base.event_names import EventNames
 
+
+UNDECLARED = Statement(
+    Assumed.READER,
+    f"schema version {VERSION} (not declared)",
+    key=Key.UNDECLARED_SCHEMA,
+    obvious=True,
+)
+"""What is inferred about a file that another program wrote."""
 
 CSV_METADATA = "tracekit.metadata"
 """The column in whose first row a CSV file keeps the metadata that a verdict depends on."""
@@ -149,7 +158,7 @@ class SetAside:
     @property
     def place_with_value(self) -> str:
         """The place, followed by the value if a mapping lacks it, as in ``a.log:2 with "done"``."""
-        is_unlisted = self.reason.endswith("is not listed in `values`")
+        is_unlisted = fnmatchcase(self.reason, UNLISTED_VALUE)
         return f'{self.place} with "{self.text}"' if is_unlisted and self.text else self.place
 
 
@@ -245,15 +254,13 @@ class SetAsides:
         suspects = [entry for entry in kept if entry.field is None or matters(entry.field)]
         if total <= len(kept) - len(suspects):
             return ""
-        if suspects:
-            first = f" (first: {suspects[0].place_with_value}, {suspects[0].reason})"
-        else:
-            first = ""
         number = total - len(kept) + len(suspects)
-        return (
-            f"{'1 row or field was' if number == 1 else f'{number:,} rows or fields were'} "
-            f"skipped{first}"
-        )
+        skipped = "1 row or field was" if number == 1 else f"{number:,} rows or fields were"
+        if not suspects:
+            return f"{skipped} skipped"
+        first = suspects[0]
+        sentence = f"{skipped} skipped (first: {first.place_with_value}, {first.reason})"
+        return Statement(Why.INPUT_SKIPPED, sentence, counts=(number, first.place))
 
     spoiling = describe_relevant  # its released name
 
@@ -821,7 +828,7 @@ def _run_to_store(trace: Trace) -> Run:
     order = dict.fromkeys(sorted(facts & {DECLARED, UNORDERED}), True)
     run = replace(trace.run, other={**trace.run.other, **order}) if order else trace.run
     for guess in guesses_among(trace.inferred):
-        is_about_repeats = guess.facts.get("about") == "repeats"
+        is_about_repeats = key_of(guess) == Key.REPEATS
         if is_about_repeats and not run.is_described:  # The stored rows still show it.
             run = replace(run, repeats="unknown")
             continue

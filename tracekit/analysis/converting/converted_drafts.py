@@ -11,9 +11,8 @@ from dataclasses import replace
 
 from tracekit.analysis.verdicts.doubts import ONE_CHECK
 from tracekit.analysis.verdicts.draft_suspicions import drafts_of
-from tracekit.analysis.verdicts.weighing import MAY_BE_MISREAD
 from tracekit.analysis.whole import analyze
-from tracekit.base.statements import Why, code_of
+from tracekit.base.statements import Key, Why, code_of, key_of
 from tracekit.results import CheckResult
 from tracekit.trace.run import about_subjects
 from tracekit.trace.trace import LABEL, Trace
@@ -28,7 +27,7 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     suspects: dict[str, set[str]] = {}
     for check in result.checks:
         for reason in check.reasons:
-            if reason.startswith(MAY_BE_MISREAD):
+            if key_of(reason) == Key.MISREAD:
                 question = f"{reason} To resolve this, convert again with --line"
                 suspects.setdefault(question, set()).add(ONE_CHECK + check.check)
 

@@ -30,6 +30,7 @@ from tracekit.base.statements import Statement
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.provenance.accounts import Account, Shape, TemplateUse
 from tracekit.trace.provenance.guesses import Guess
+from tracekit.trace.provenance.stored_sentences import load_facts
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
@@ -138,11 +139,11 @@ def decode(value: Any, tables: Sequence[memoryview]) -> Any:
         case list():
             return each(value)
         case {"guess": parts}:
-            *arguments, facts = each(parts)
-            return Guess(*arguments, **facts)
+            code, chosen, *arguments, facts = each(parts)
+            return Guess(code, chosen, *arguments, **load_facts(chosen, facts))
         case {"statement": parts}:
             code, sentence, facts = each(parts)
-            return Statement(code, sentence, **facts)
+            return Statement(code, sentence, **load_facts(sentence, facts))
         case {"enum": [name, member]}:
             return class_named(name)(member)
         case {"cut": name}:

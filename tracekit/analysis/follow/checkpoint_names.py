@@ -24,7 +24,7 @@ from tracekit.analysis.parts.splitters import all_splitters
 from tracekit.analysis.parts.stats import ChunkStats, ChunkSummary
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.analysis.parts.windows import Windows
-from tracekit.base.statements import Assumed, Link, Why
+from tracekit.base.statements import Assumed, Key, Link, Why
 from tracekit.history.models.choice import Chosen
 from tracekit.results import Cause, CheckResult, Edge, Verdict, Violation, WitnessEvent
 from tracekit.trace.provenance.accounts import Account, Shape, TemplateUse
@@ -36,6 +36,7 @@ CLASSES: Mapping[str, type[Any]] = {
     "account": Account,
     "alternative": Alternative,
     "assumed": Assumed,
+    "key": Key,
     "block": StoredChunk,
     "cause": Cause,
     "census": ChunkStats,

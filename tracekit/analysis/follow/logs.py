@@ -14,7 +14,7 @@ from tracekit.analysis.parts.linking import as_one_log, is_unlinked, without_ope
 from tracekit.analysis.parts.rows import stack
 from tracekit.analysis.parts.sample import sample_of
 from tracekit.analysis.parts.stats import ChunkSummary, sample_of_log
-from tracekit.base.statements import facts_of
+from tracekit.base.statements import Key, without_key
 from tracekit.inputs.assemble.ordering import in_real_order, with_doubts_of_order
 from tracekit.inputs.config import Config
 from tracekit.inputs.read.chunk_scope import not_in_chunks
@@ -228,9 +228,7 @@ def whole_run(logs: Sequence[FollowedLog], config: Config) -> Trace:
     def read_at_once(rows: Trace) -> Trace:
         if rows.run.is_described:  # Only the reader saw the text that its guess rests on.
             return without_repetitions(rows)
-        inferred = tuple(
-            phrase for phrase in rows.inferred if facts_of(phrase).get("about") != "repeats"
-        )
+        inferred = without_key(rows.inferred, Key.REPEATS)
         return without_repetitions(replace(rows, inferred=inferred))
 
     return _join({log.name: read_at_once(log.rows()) for log in logs if log.summary}, logs, config)

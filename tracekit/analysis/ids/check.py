@@ -23,10 +23,9 @@ from tracekit.analysis.ids.stories import Stories
 from tracekit.analysis.ids.suggesting import SAMPLED_LINES, suggest_per
 from tracekit.analysis.result import RunResult
 from tracekit.base import shell
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Key, Statement, facts_of, without_key
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, trace_as_read
-from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.table_file import without_events
 from tracekit.results import CheckResult, Verdict
@@ -85,7 +84,9 @@ def check_with_ids(
     checks = list(map(_advise_without_per, result.checks))
     time_notes = (log.cells.time_note for log in stories.journal.logs if log.cells)
     assumptions = list(result.rests_on)
-    assumptions += [Statement(Assumed.READER, note) for note in time_notes if note]
+    assumptions += [
+        Statement(Assumed.READER, note, **facts_of(note)) for note in time_notes if note
+    ]
     all_steps = []
     for done, (name, rule) in enumerate(rules.items(), 1):
         if progress:
@@ -136,7 +137,7 @@ def _with_accounts(result: RunResult, stories: Stories) -> RunResult:
     """Says that the logs beside the spans were read too."""
     accounts = []
     for account in (*result.trace.accounts, *stories.accounts):
-        notes = tuple(note for note in account.notes if UNREAD_LOG_RECORDS not in note)
+        notes = without_key(account.notes, Key.UNREAD_LOG_RECORDS)
         accounts.append(replace(account, notes=notes))
     return replace(result, trace=replace(result.trace, accounts=tuple(accounts)))
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 
+from tracekit.base.statements import Key, has_key
 from tracekit.base.words import count
-from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.trace.columns import Column, matching
-from tracekit.trace.provenance.accounts import LEFT_OUT, note_on_left_out_logs
+from tracekit.trace.provenance.accounts import note_on_left_out_logs
 from tracekit.trace.trace import Trace
 
 LOSSLESS = ("parquet", "tracekit-jsonl", "tracekit-csv")
@@ -18,9 +18,9 @@ def describe_dropped(trace: Trace) -> str:
     """Names lines or logs that gave no events when a run was converted, if there were any."""
     for account in (one for one in trace.accounts if one.is_converted):
         if dropped := account.total - account.used:
-            return f"{LEFT_OUT}{count(dropped, account.unit)} of {account.source}"
-        if any(UNREAD_LOG_RECORDS in note for note in account.notes):
-            return f"{LEFT_OUT}the log records of {account.source}"
+            return f"converting left out {count(dropped, account.unit)} of {account.source}"
+        if has_key(account.notes, Key.UNREAD_LOG_RECORDS):
+            return f"converting left out the log records of {account.source}"
     return note_on_left_out_logs(trace.accounts)
 
 

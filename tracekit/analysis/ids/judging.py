@@ -121,9 +121,9 @@ class Judge:
     def _question_step(self, step: StepLines, may_match_nothing: bool) -> None:
         block_pass = self.findings.block_pass
         for phrase, near in step.near_spellings.items():
-            block_pass(
-                Statement(Why.NOTHING_EXAMINED, f'no line has "{phrase}"; did you mean "{near}"?')
-            )
+            sentence = f'no line has "{phrase}"; did you mean "{near}"?'
+            correction = f'replace "{phrase}" with "{near}"'
+            block_pass(Statement(Why.NOTHING_EXAMINED, sentence, step=correction))
         if len(step.strays) and not self._can_only_help(step):
             lines = count(len(step.strays), "line")
             text = f"{step.name} is in {lines} without a known id, such as {self._cite(step.strays[0])}"

@@ -22,7 +22,7 @@ from tracekit.analysis.ids.journal import LOGGING_DELAY_NS, Journal
 from tracekit.analysis.ids.labels import find_tags
 from tracekit.analysis.ids.owners import ROW_BITS, Mentions
 from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.base.words import duration, long_duration
 from tracekit.inputs.lines.times import NEVER
 from tracekit.trace.columns import numbers_of
@@ -216,7 +216,9 @@ class Order:
         if not len(untimed):
             return None
         return Statement(
-            Why.ORDER_UNKNOWN, f"no time was found at {self.journal.place(untimed[0])}"
+            Why.ORDER_UNKNOWN,
+            f"no time was found at {self.journal.place(untimed[0])}",
+            key=Key.NO_TIMES,
         )
 
     @cached_property

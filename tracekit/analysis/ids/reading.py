@@ -27,6 +27,7 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.runs import ALWAYS_RECORDINGS, Inputs
 from tracekit.inputs.whole.table_file import is_only_for_ids, without_events
 from tracekit.trace.parquet import MAGIC, open_parquet
+from tracekit.trace.provenance.accounts import note_skipped
 
 LOG_SUFFIXES = {".log", ".out", ".err", *ALWAYS_RECORDINGS}
 MAX_BYTES = 2 * 10**9
@@ -111,7 +112,7 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
         for path in files.paths
         if path not in own
     }
-    notes = tuple(f"skipped {path}: {why}" for path, why in inputs.skipped.items())
+    notes = tuple(note_skipped(path, why) for path, why in inputs.skipped.items())
     inputs.runs = {
         replace(run, files=tuple(own.values()), notes=notes): tuple(own) for run in inputs.runs
     }

@@ -26,6 +26,7 @@ from tracekit.analysis.ids.per import Per, append_pairs, spell_key
 from tracekit.analysis.ids.wide_rows import recover_ids
 from tracekit.base.arrays import Int64, combine_codes, concat, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import worded
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text
@@ -251,7 +252,7 @@ def _choose_time(
         if not varying and have_several_steps and not names_own_time(names[0]):
             return None, f"`{names[0]}` is not a step's time, since it never varies within an id"
         names = varying or names
-    return names[0], f"a step's time is `{names[0]}`"
+    return names[0], worded(f"a step's time is `{names[0]}`", f"times come from `{names[0]}`")
 
 
 def _varies(cells: pa.Array, ids: Codes) -> bool:

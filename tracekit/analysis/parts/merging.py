@@ -137,11 +137,7 @@ class Merged:
                 self.sums, violations=(), violations_total=0, suspected=violations[:1]
             )
             self.moments = []
-            self.doubt(
-                reason.reworded(f"But {reason}, which may explain it.").after_finding(
-                    violations[0].summary
-                )
-            )
+            self.doubt(reason.as_caveat().after_finding(violations[0].summary))
 
     def result(self) -> CheckResult:
         """Violated if one part is, else unknown if one is, and else it holds."""

@@ -26,7 +26,7 @@ from tracekit.analysis.parts.stats import (
 )
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key, has_key
 from tracekit.inputs.recognize.choice import Choice
 from tracekit.order.precedence.real_time import ordering_clock
 from tracekit.trace.parquet import Progress, open_parquet, skipped_before
@@ -140,9 +140,7 @@ def _describe_table(
 
     sample = replace(with_metadata_of_all(sample, chunks, path.name, earlier), path=str(path))
     is_timed = bool(ordering_clock(sample))
-    goes_back = any(
-        getattr(phrase, "facts", {}).get("about") == "repeats" for phrase in sample.inferred
-    )
+    goes_back = has_key(sample.inferred, Key.REPEATS)
     is_one_folder = len({file.parent for file in files}) == 1
     is_order_shown = is_timed and (sample.numbered or not goes_back)
     if is_one_folder or is_order_shown:

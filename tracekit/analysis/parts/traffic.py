@@ -20,13 +20,15 @@ from tracekit.analysis.parts.shuffling import load_part
 from tracekit.analysis.parts.splitter import Labels, Partitioner, Window, labels_of
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Messages
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-NEW_IDS = Statement(Assumed.ORDER, "no message id is reused beyond the horizon (assumed)")
+NEW_IDS = Statement(
+    Assumed.ORDER, "no message id is reused beyond the horizon (assumed)", key=Key.NEW_IDS
+)
 REUSED_IDS = Statement(Why.OTHER_PART, "a message id is reused in a later part of the run")
 MAX_RANGES = 100_000
 """How many ranges of ids the windows of a live run remember. Later ids are assumed to be new."""

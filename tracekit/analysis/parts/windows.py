@@ -53,7 +53,7 @@ from tracekit.analysis.parts.rows import (
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, Windower
 from tracekit.analysis.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.base.arrays import Bool, Int64
-from tracekit.base.statements import Statement, Why, facts_of
+from tracekit.base.statements import Key, Statement, Why, facts_of, without_key
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.columns import Column
@@ -142,7 +142,7 @@ class Windows:
         `distinct` is the number of distinct ids that the run sends.
         """
         for merged in self.findings.values():
-            rests_on = tuple(one for one in merged.sums.rests_on if one != NEW_IDS)
+            rests_on = without_key(merged.sums.rests_on, Key.NEW_IDS)
             merged.sums = replace(merged.sums, rests_on=rests_on)
         if distinct != self.ids.count:
             self.doubt_ids()

@@ -23,9 +23,8 @@ from pathlib import Path
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.verdicts.readings import weigh_against
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key, key_of
 from tracekit.checks.consistency import ladder
-from tracekit.checks.consistency.initial import AS_FIRST_READ
 from tracekit.errors import TracekitError
 from tracekit.history.value_uses import may_write
 from tracekit.inputs.assemble.grouping import MAX_TRIED
@@ -221,11 +220,7 @@ class Continuations:
 
 
 def _guesses_from_first_reads(result: RunResult) -> list[Guess]:
-    return [
-        guess
-        for guess in guesses_among(result.rests_on)
-        if guess.code == Assumed.INITIAL_VALUE and guess.evidence.startswith(AS_FIRST_READ)
-    ]
+    return [guess for guess in guesses_among(result.rests_on) if key_of(guess) == Key.FIRST_READ]
 
 
 def _goes_on(before: Trace, after: Trace, field: str) -> bool:

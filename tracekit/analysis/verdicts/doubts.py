@@ -12,15 +12,11 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why, facts_of, has_code
+from tracekit.base.statements import Key, Statement, Why, facts_of, has_code, plain_of
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.origins.subjects import NEEDLESS_FOR
-from tracekit.trace.provenance.guesses import (
-    ANY_FIELD,
-    Alternative,
-    Guess,
-)
+from tracekit.trace.provenance.guesses import ANY_FIELD, Alternative, Guess
 from tracekit.trace.run import IN_TURN
 from tracekit.trace.trace import Trace
 
@@ -60,8 +56,6 @@ ONE_CHECK = "check:"
 """Starts a subject of a question that is the name of a check, and not of a field."""
 DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
 GIVE_VERBS = "give each kind of row a verb with --line (tracekit explain tables)"
-SUSPECTED = "suspected: "
-"""Starts the reason that quotes a withdrawn violation."""
 
 
 @immutable
@@ -83,6 +77,7 @@ class Fork(NamedTuple):
     if_so, if_not: the steps that choose the other reading, and the guess.
     verdict_if_so, verdict_if_not: the verdict under each, or empty if it is not known.
     steps: the entries of `CheckResult.tried` that offer this choice.
+    plain: what was guessed, in plain words. The reading and its two steps have them too.
     """
 
     chosen: str
@@ -93,6 +88,7 @@ class Fork(NamedTuple):
     verdict_if_so: str
     verdict_if_not: str
     steps: tuple[str, ...]
+    plain: str = ""
 
 
 def fork_of(reason: str) -> Fork | None:
@@ -112,7 +108,8 @@ def apply_doubts(doubts: Iterable[Doubt], results: Sequence[CheckResult]) -> dic
 def withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
     """Makes a result UNKNOWN. Its violations become suspects."""
     suspects = [
-        doubt.reason.reworded(SUSPECTED + violation.summary) for violation in result.violations[:1]
+        doubt.reason.reworded(f"suspected: {violation.summary}", key=Key.SUSPECTED)
+        for violation in result.violations[:1]
     ]
     return replace(
         result,
@@ -139,26 +136,35 @@ def ambiguity(
 
     rerun: the result under the other reading, if it was tried.
     """
-    sentence = (
-        f"The verdict depends on a guess: {guess.chosen}. But {other.evidence}. "
-        f"If {other.reading}, {outcome}"
-    )
+    chosen = guess.facts.get("plain", guess.chosen)
+    doubt = "The verdict depends on a guess: {}. But {}."
+    cause = doubt.format(chosen, other.evidence)
+    reading = plain_of(other.reading)
+    sentence = f"{doubt.format(guess.chosen, other.evidence)} If {other.reading}, {outcome}"
     otherwise = "if not" if len(guess.alternatives) == 1 else f"if {other.reading}"
     steps: tuple[str, ...] = (other.declare,)
     if other.declare != guess.declare:
         steps = (f"if the guess is right: {guess.declare}", f"{otherwise}: {other.declare}")
     fork = Fork(
         chosen=guess.chosen,
-        reading=other.reading,
+        reading=reading,
         evidence=other.evidence,
-        if_so=other.declare,
-        if_not=guess.declare,
+        if_so=plain_of(other.declare),
+        if_not=plain_of(guess.declare),
         verdict_if_so=_name_if_decided(rerun),
         verdict_if_not=_name_if_decided(result),
         steps=steps,
+        plain=chosen,
     )
-    # Facts are plain data, because --follow stores them.
-    return Doubt(result, Statement(Why.AMBIGUOUS, sentence, fork=tuple(fork)), steps)
+    reason = Statement(
+        Why.AMBIGUOUS,
+        sentence,
+        plain=f"{cause} If {reading}, {outcome}",
+        again=f"The verdict also depends on the guess above. If {reading}, {outcome}",
+        cause=cause,
+        fork=tuple(fork),  # Facts are plain data, because --follow stores them.
+    )
+    return Doubt(result, reason, steps)
 
 
 def _name_if_decided(result: CheckResult | None) -> str:

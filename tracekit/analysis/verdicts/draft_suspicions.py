@@ -10,6 +10,7 @@ from dataclasses import replace
 from tracekit.analysis.verdicts.draft_absences import WITHOUT_ORIGIN, WITHOUT_STEP, Absences
 from tracekit.base.arrays import combine_codes, factorize, unique
 from tracekit.base.locations import parse_place
+from tracekit.base.statements import facts_of
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
@@ -177,7 +178,8 @@ def _too_often(result: CheckResult, trace: Trace) -> str:
 def _takes_count_for_id(result: CheckResult, trace: Trace) -> bool:
     """Whether each process is given the same ids again and again, as by ``allocated vcpus: 1``."""
     values = trace.get("value")
-    if values is None or not any(one.startswith("model: unique-ids") for one in result.rests_on):
+    models = {facts_of(assumption).get("model") for assumption in result.rests_on}
+    if values is None or "unique-ids" not in models:
         return False
     pairs = combine_codes(trace.process[values.filled], factorize(values.array[values.filled])[1])
     return len(pairs) >= COUNT_REPEATS * max(len(unique(pairs)), 1)

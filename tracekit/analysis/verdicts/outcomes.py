@@ -23,7 +23,7 @@ import pyarrow.compute as pc
 
 from tracekit.base import shell
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, unique
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, worded
 from tracekit.base.words import clean, listed
 from tracekit.english.outcomes import (
     MISSING_KEY,
@@ -68,7 +68,7 @@ def guess_outcomes(execution: Execution) -> Guess | None:
     # A window lacks the earlier calls, which could still take effect if their outcome is unknown.
     has_all_calls = outline is None or outline.by_column or outline.is_only_part
     place = f" (first at {trace.place(int(is_doubtful.argmax()))})" if is_doubtful.any() else ""
-    step = _how_to_state(doubtful, trace)
+    step, confirm = _how_to_state(doubtful, trace)
     other = Alternative(
         "the outcome of such calls is unknown",
         f"nothing confirms this{place}",
@@ -78,7 +78,7 @@ def guess_outcomes(execution: Execution) -> Guess | None:
         fields=("f", "lock.name"),
     )
     chosen = listed(list(_describe(doubtful)))
-    return Guess(Assumed.READER, chosen, "assumed", step, [other])
+    return Guess(Assumed.READER, chosen, "assumed", confirm, [other])
 
 
 def note_outcomes(accounts: Sequence[Account], trace: Trace) -> tuple[Account, ...]:
@@ -209,15 +209,22 @@ def _describe(labels: Sequence[str]) -> Iterator[str]:
         yield clean(f"{listed(names)} {verb} {IN_WORDS[meaning]}")
 
 
-def _how_to_state(labels: Sequence[str], trace: Trace) -> str:
-    """Returns the step that says what some words mean. Pasted as it is, it accuses nobody."""
+def _how_to_state(labels: Sequence[str], trace: Trace) -> tuple[str, str]:
+    """Returns the steps that say that the outcomes of some words are unknown, or as guessed.
+
+    Both have one stored wording. Pasted as it is, that accuses nobody.
+    """
     if not trace.run.is_described:
-        return "translate such words with the `values` of `outcome` in the mapping"
+        step = "translate such words with the `values` of `outcome` in the mapping"
+        return step, step
     groups = _group_words(labels)
     words = ",".join(dict.fromkeys(word for own in groups.values() for word in own[:MAX_NAMED]))
-    value = words if re.fullmatch(r"[\w,*.-]+", words) else f'"{words}"'
-    line = shell.quoted(f"* => info_if={value}")
-    settings = listed([f"{meaning}_if" for meaning in groups], "or")
+    value = clean(words if re.fullmatch(r"[\w,*.-]+", words) else f'"{words}"')
     has_lines = any(one.templates and not one.is_converted for one in trace.whole.accounts)
-    step = f"--line {line}" if has_lines else f"convert again with --line {line}"
-    return clean(f"{step}, if their outcome is unknown; to confirm the guess, use {settings}")
+    start = "--line" if has_lines else "convert again with --line"
+    doubt, *confirm = (
+        f"{start} {shell.quoted(f'* => {meaning}_if={value}')}" for meaning in ("info", *groups)
+    )
+    settings = listed([f"{meaning}_if" for meaning in groups], "or")
+    step = f"{doubt}, if their outcome is unknown; to confirm the guess, use {settings}"
+    return worded(step, doubt), worded(step, confirm[0] if len(groups) == 1 else f"use {settings}")

@@ -22,12 +22,7 @@ from tracekit.analysis.verdicts.doubts import (
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.provenance.guesses import (
-    PASS,
-    RIVALS,
-    Alternative,
-    Guess,
-)
+from tracekit.trace.provenance.guesses import PASS, RIVALS, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 
@@ -146,14 +141,16 @@ def _reversals(
             original.verdict is Verdict.UNKNOWN and original.required and rerun.verdict in DECIDED
         )
         if settles or (original.verdict in other.reverses and _is_reversed(original, rerun)):
-            yield ambiguity(original, guess, other, _outcome(rerun), rerun)
+            yield ambiguity(original, guess, other, f"it {_outcome(rerun)}", rerun)
         elif (
             original.verdict is Verdict.UNKNOWN
             and rerun.required
             and rerun.verdict is Verdict.VIOLATED
         ):
             # It was excused for lack of evidence, but the other reading has the evidence.
-            yield ambiguity(replace(original, required=True), guess, other, _outcome(rerun), rerun)
+            yield ambiguity(
+                replace(original, required=True), guess, other, f"it {_outcome(rerun)}", rerun
+            )
 
     if PASS not in other.reverses:
         return
@@ -171,7 +168,7 @@ def _reversals(
         worst = next((rerun for rerun in new_checks if rerun.verdict is verdict), None)
         if worst is not None:
             unseen = CheckResult(check=worst.check, required=True)
-            yield ambiguity(unseen, guess, other, _outcome(worst), worst)
+            yield ambiguity(unseen, guess, other, f"it {_outcome(worst)}", worst)
             return
 
 
@@ -194,7 +191,7 @@ def _disagreements(
     if first is None or second is None:
         return
     if {first.verdict, second.verdict} == {*DECIDED}:
-        outcome = f"{second.check} {_outcome(second).removeprefix('it ')}"
+        outcome = f"{second.check} {_outcome(second)}"
         yield from (
             ambiguity(result, guess, other, outcome, second)
             for result in firsts
@@ -231,12 +228,12 @@ def _is_reversed(first: CheckResult, second: CheckResult) -> bool:
 
 def _outcome(result: CheckResult) -> str:
     if result.verdict is Verdict.HOLDS:
-        return "it holds."
+        return "holds."
     if result.verdict is not Verdict.VIOLATED:
-        return "it cannot be decided."
+        return "cannot be decided."
     if result.violations:
-        return f"it is violated: {result.violations[0].summary}"
-    return "it is violated."
+        return f"is violated: {result.violations[0].summary}"
+    return "is violated."
 
 
 def _exposed(results: Sequence[CheckResult], other: Alternative, trace: Trace) -> list[CheckResult]:

@@ -48,15 +48,24 @@ from tracekit.analysis.verdicts.doubts import (
     withdraw,
 )
 from tracekit.base.immutable import amend
-from tracekit.base.statements import Statement, Why, facts_of, has_code
+from tracekit.base.statements import (
+    Key,
+    Statement,
+    Why,
+    facts_of,
+    has_code,
+    key_of,
+    plain_of,
+    worded,
+)
 from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.origins.excerpt import Mark
 from tracekit.trace.provenance.accounts import DRAFTED, Shape
 from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, Guess, guesses_among
-from tracekit.trace.run import NOT_READ_BACK, SUBJECTS
-from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
+from tracekit.trace.run import SUBJECTS
+from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace, is_converted
 from tracekit.vocabulary.near_misses import misspellings
 
 CHECK_READING = {
@@ -76,7 +85,6 @@ ALWAYS_MATTER = ("f", "smr.command", "raft.vote")
 about."""
 MAX_SIFTED = 10_000
 """Among this many violations of a drafted log, one is looked for that is not in doubt."""
-MAY_BE_MISREAD = "The log may have been misread"
 
 
 def weigh(
@@ -151,7 +159,9 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
     if not evidence:
         return result
     steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
-    reason = Statement(Why.AMBIGUOUS, f"{MAY_BE_MISREAD}: {evidence}.")
+    reason = Statement(
+        Why.AMBIGUOUS, f"The log may have been misread: {evidence}.", key=Key.MISREAD
+    )
     return withdraw(result, Doubt(result, reason, steps))
 
 
@@ -307,11 +317,16 @@ def _open_questions(
     question in both is also the likely reason why a required check is undecided.
     """
     run = trace.run
-    steps = ("answer the question in the mapping, and delete any line that asks it",)
+    answer = "answer the question in the mapping, and delete any line that asks it"
+    steps = (answer,)
     if run.marks.has_only_changes:  # State lines have no mapping.
         steps = ("correct that, and run the test again",)
     elif (run.unsure or run.unread) and _is_drafted_table(trace):
         steps = (GIVE_VERBS,)
+    elif is_converted(trace):
+        steps = (
+            worded(answer, "analyze the original logs, or settle that and convert them again"),
+        )
     both = [question for question in run.unsure if question in run.unread]
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
@@ -321,7 +336,7 @@ def _open_questions(
                 continue
             if result.check in named and can_do_without(result.check, subjects):
                 continue
-            if question.startswith(NOT_READ_BACK):
+            if key_of(question) == Key.NOT_READ_BACK:
                 step = (
                     "record again, and let it finish; if the servers need longer to recover, "
                     "raise --settle"
@@ -329,7 +344,9 @@ def _open_questions(
                 yield Doubt(result, Statement(Why.NOT_SETTLED, question), (step,))
                 continue
             sentence = question if result.required else "the mapping has an open question"
-            yield Doubt(result, Statement(Why.OPEN_QUESTION, sentence), steps)
+            yield Doubt(
+                result, Statement(Why.OPEN_QUESTION, sentence, plain=plain_of(sentence)), steps
+            )
 
 
 def _is_drafted_table(trace: Trace) -> bool:
@@ -361,7 +378,7 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
         f"{count(total, 'line')} that tracekit did not understand may record what this check "
         f"reads, such as {first.place}: {shorten_line(first.quote or first.example)}"
     )
-    reason = Statement(Why.INPUT_SKIPPED, sentence)
+    reason = Statement(Why.INPUT_SKIPPED, sentence, quotes=(total, first.place))
     if first.dismiss:
         return Doubt(
             result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",)

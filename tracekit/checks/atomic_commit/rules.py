@@ -40,6 +40,7 @@ from tracekit.checks.atomic_commit.transactions import (
     Transactions,
 )
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.gaps import unless_idle
 from tracekit.checks.rules.rule import MAX_NAMED, Finding, compared, every, one, rule
 from tracekit.execution import Execution
 from tracekit.order.precedence.real_time import physical_clock
@@ -218,9 +219,9 @@ def validity(transactions: Transactions) -> Finding:
         if lacks_own_vote[commit]:
             return Statement(
                 Why.AMBIGUOUS,
-                f"{transactions.name(commits.at[commit])} committed without having voted, which "
-                "only a coordinator may do (describe its decision as `prepared; committed`)",
-            )
+                f"{transactions.name(commits.at[commit])} committed without having voted, which only a "
+                "coordinator may do",
+            ).with_step("describe its decision as `prepared; committed`", in_brackets=True)
         unclear = voters[(voters.decision == commit) & (voted_yes == MAYBE)]
         return _why_unclear(transactions, unclear, VOTE)
 
@@ -461,8 +462,8 @@ def termination(transactions: Transactions) -> Finding:
         follows_yes_vote = decisions.among(yes_votes, "txn", "process")
         comparable = decisions[follows_yes_vote & ~isin(decisions.at, votes.at)]
         stuck = undecided[would_record(transactions, undecided, DECISION, comparable)]
-        assumption = "quiescence: the system was idle at the end (declared)"
-        rests_on = (Statement(Assumed.COVERAGE, assumption),)
+        idle = "the system was idle at the end (declared)"
+        rests_on = (Statement(Assumed.COVERAGE, f"quiescence: {idle}", plain=idle, routine=True),)
 
     reasons = transactions.doubts(VOTE, DECISION)
     if len(undecided) > len(stuck):
@@ -509,9 +510,7 @@ def _why_unsettled(transactions: Transactions) -> Statement | None:
     The result is None if the run is over and all failures are repaired.
     """
     if not transactions.trace.run.quiescent:
-        return Statement(
-            Why.NOT_SETTLED, "the run is not marked quiescent, so it may have ended too early"
-        )
+        return unless_idle("it may have ended too early")
     last = np.flatnonzero(concat(transactions.first[1:], True)[: len(transactions.rows)])
     crashed = transactions.kind(Kind.CRASH) | transactions.named("commit.crash")
     down = [transactions.name(at) for at in last[crashed[last]]]

@@ -105,8 +105,9 @@ class Broadcasts(Timeline):
         if self.gaps.may_omit(len(unique(self.process[self.broadcast.at]))):
             return Statement(
                 Why.EVENTS_MISSING,
-                "not every process is known to record its broadcasts (declare the number of "
-                "processes with `n` in tracekit.run)",
+                "not every process is known to record its broadcasts",
+            ).with_step(
+                "declare the number of processes with `n` in tracekit.run", in_brackets=True
             )
         name = self.texts("name")[self.broadcast.at[:1]]
         return self.execution.derive(DeclaredWhole).why_missing(

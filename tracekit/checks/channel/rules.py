@@ -22,6 +22,7 @@ from tracekit.checks.rules.gaps import (
     earlier_receipts,
     logging_of,
     pair_codes,
+    unless_idle,
     whole_run,
 )
 from tracekit.checks.rules.rows import Codes, RowView
@@ -181,8 +182,8 @@ def no_creation(c: Channels) -> Iterator[Finding]:
             messages.ambiguous,
             Statement(
                 Why.AMBIGUOUS,
-                "several processes sent that message id; include the sender's name in the id",
-            ),
+                "several processes sent that message id",
+            ).with_step("include the sender's name in the id"),
         ),
     ):
         yield Finding(received - len(rows), undecided=rows, why=doubt)
@@ -291,9 +292,7 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
         unclear = messages.undelivered[is_unclear]
         yield Finding(0, undecided=unclear, why=Statement(Why.FIELD_MISSING, reason))
     explained: Bool | bool = True
-    why: Statement | None = Statement(
-        Why.NOT_SETTLED, "the run is not marked quiescent, so it may still have been in flight"
-    )
+    why: Statement | None = unless_idle("it may still have been in flight")
     if c.trace.run.quiescent:
         explained, why = c.missing(Kind.RECEIVE, lost)
     yield c.forbid(

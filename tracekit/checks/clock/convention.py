@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -50,7 +51,9 @@ class Convention:
     choice: str = ""
 
     @classmethod
-    def of(cls, counts: Int64, whole: bool, advice: str) -> Convention:
+    def of(
+        cls, counts: Int64, whole: bool, unless_complete: Callable[[str, Why], Statement]
+    ) -> Convention:
         """Infers the convention from how many events of each class kept and advanced their clock.
 
         The counts have shape (3, 2).
@@ -61,7 +64,7 @@ class Convention:
 
         whole: whether all events are declared recorded, so that no unrecorded one can have advanced
             the clock.
-        advice: how to declare that.
+        unless_complete: adds to a reason how to declare that.
         """
         must = np.ones(3, np.bool_)
         may = np.ones(3, np.bool_)
@@ -88,15 +91,15 @@ class Convention:
                 meaning = "so it is unclear whether such events must tick"
                 if not whole:
                     meaning = "which is wrong unless events are missing"
-                if is_convention(advanced, kept):
-                    meaning += advice
-                doubts.append(
-                    Statement(
-                        Why.AMBIGUOUS,
-                        f"the clock did not advance at {count(kept, CLASSES[code])} but did at "
-                        f"{advanced:,}, {meaning}",
-                    )
+                sentence = (
+                    f"the clock did not advance at {count(kept, CLASSES[code])} but did at "
+                    f"{advanced:,}, {meaning}"
                 )
+                if is_convention(advanced, kept):
+                    doubts.append(unless_complete(sentence, Why.AMBIGUOUS))
+                else:
+                    step = "let all events of that kind tick, or leave out those that are not steps"
+                    doubts.append(Statement(Why.AMBIGUOUS, sentence, step=step))
 
         words = "; ".join(still) if still else "every event ticks"
         if odd:

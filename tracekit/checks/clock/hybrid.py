@@ -65,7 +65,7 @@ class HybridClocks(LogicalClocks):
         self._read_physical_clocks()
 
         # Recorders differ from the paper, so infer this one's conventions before judging it.
-        self.convention = Convention.of(self._ticks(), self.whole, self.advice)
+        self.convention = Convention.of(self._ticks(), self.whole, self.unless_complete)
         self.by_reading, remarks_on_l = follows_readings(
             self.trace.process,
             self.physical,

@@ -47,7 +47,9 @@ class LamportClocks(CountingClocks):
         self.clock = column.array
         self.zero = column.filled & (column.array == 0)
         self.link(column.filled)
-        self.convention = Convention.of(self.ticks(self.messages.send_of), self.whole, self.advice)
+        self.convention = Convention.of(
+            self.ticks(self.messages.send_of), self.whole, self.unless_complete
+        )
 
     def judge(self) -> Errors:
         """Compares each event with the previous one at its process, and with its send. O(n)."""

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int8, Int64, concat, difference, isin, order_by, unique
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.base.statements import Assumed, Statement, Why, facts_of
+from tracekit.base.statements import Assumed, Key, Statement, Why, facts_of
 from tracekit.base.threads import parallel_map, slices
 from tracekit.checks.clock.convention import CLASSES, MIN_EVIDENCE, SEND, Convention
 from tracekit.checks.clock.picture import comparison
@@ -61,12 +61,10 @@ BY_CONVENTION = tuple(
     ANOMALIES[code][0] for code in (STOOD_STILL, OWN_JUMPED, WRONG_COUNT, BEHIND, AHEAD)
 )
 """The anomalies that another convention would allow."""
-DECLARE = "; if the log is complete, declare that with --complete or `coverage` in tracekit.run"
 NO_ADDRESSEE = Statement(
     Why.FIELD_MISSING,
-    "it has the timestamp of the previous send, which is right only in a multicast; "
-    "record the addressees as `peer`",
-)
+    "it has the timestamp of the previous send, which is right only in a multicast",
+).with_step("record the addressees as `peer`")
 MAY_BE_NOTE = Statement(
     Why.AMBIGUOUS,
     "it is the only event of its name and keeps the clock, which is right only if it is not a step",
@@ -367,10 +365,12 @@ class LogicalClocks(RowView):
         """Whether every process with a timestamp is declared recorded from start to end."""
         return bool(self.declared_whole(self.timed.first).all())
 
-    @property
-    def advice(self) -> str:
-        """How to rule out missing events; empty if the user has done what can be done."""
-        return "" if self.whole or self.execution.derive(Gaps).declared_complete else DECLARE
+    def unless_complete(self, sentence: str, code: Why = Why.EVENTS_MISSING) -> Statement:
+        """A reason that says how to rule out missing events, unless the user has done so."""
+        if self.whole or self.execution.derive(Gaps).declared_complete:
+            return Statement(code, sentence)
+        how = "if the log is complete, declare that with --complete or `coverage` in tracekit.run"
+        return Statement(code, f"{sentence}; {how}", plain=sentence, key=Key.NOT_DECLARED_COMPLETE)
 
     def missing_between(self, before: Int64, rows: Int64) -> Int64:
         """The most unrecorded ticks that can lie between each pair of events of one process.
@@ -424,10 +424,7 @@ class LogicalClocks(RowView):
 
         events = self.timed.count
         root_causes = self.errors.causes(self.execution).tolist()
-        why = Statement(
-            Why.EVENTS_MISSING,
-            f"its clock is correct only if earlier events are missing{self.advice}",
-        )
+        why = self.unless_complete("its clock is correct only if earlier events are missing")
         timestamps = Finding(
             examined=events - len(self.unrecorded),
             broken=root_causes,

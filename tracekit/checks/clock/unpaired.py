@@ -86,18 +86,15 @@ def find_shortfalls(
         account = _describe(clocks, sends, row, int(needed[receive]), int(early_sends[receive]))
         return replace(clocks.report(code, account, row, 0), unless=WITHOUT_IDS)
 
-    why = Statement(
-        Why.EVENTS_MISSING, f"its clock is correct only if a send was not recorded{clocks.advice}"
-    )
+    why = clocks.unless_complete("its clock is correct only if a send was not recorded")
     explained = (source[cases] == NOBODY) & (not clocks.whole)
     if may_lack_sends:
         explained[:] = True
     elif not trace.run.channels.get("reliable") and trace.run.channels.get("duplicates", True):
         explained |= early_sends[cases] > 0
         advice = "if that is impossible, set assume.channels.duplicates = false in tracekit.toml"
-        why = Statement(
-            Why.EVENTS_MISSING, f"its clock is correct only if a message arrived twice; {advice}"
-        )
+        sentence = "its clock is correct only if a message arrived twice"
+        why = Statement(Why.EVENTS_MISSING, sentence).with_step(advice)
     return never(Facts(receives[cases]), describe, explained, why, examined=len(receives))
 
 

@@ -13,7 +13,6 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int8, Int64, difference, isin
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why
 from tracekit.base.threads import parallel_map, slices
 from tracekit.base.words import count, listed
 from tracekit.checks.clock.convention import Convention
@@ -108,7 +107,7 @@ class VectorClocks(CountingClocks):
         self.zero = self._all_zero(present & (self.clock == 0))
         self.link(present)
         self.convention = Convention.of(
-            self.ticks(np.empty(0, np.int64), tick=1), self.whole, self.advice
+            self.ticks(np.empty(0, np.int64), tick=1), self.whole, self.unless_complete
         )
         self.begun_before = self.timed.first[self.clock[self.timed.first] > STARTED + 1]
         self.learned = may_have_learned(execution)
@@ -651,9 +650,8 @@ def check_contradictions(clocks: VectorClocks) -> Finding:
         groups,
         lambda group: _violation(clocks, group),
         undecided=undecided,
-        why=Statement(
-            Why.EVENTS_MISSING,
-            f"its counts of other processes are correct only if events are missing{clocks.advice}",
+        why=clocks.unless_complete(
+            "its counts of other processes are correct only if events are missing"
         ),
         facts={"contradictions that follow from these": following} if following else {},
     )

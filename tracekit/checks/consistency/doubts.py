@@ -136,7 +136,7 @@ def doubts_of(execution: Execution) -> Doubts:
         missing.append((unclosed, first_to_end(clients)))
     missing += _unrecorded_sends(execution, time)
 
-    reasons = (skipped.reworded(f"{skipped}, which may belong to operations"),) if skipped else ()
+    reasons = (skipped.belonging_to("operations"),) if skipped else ()
     began_late = any(first_seqs(trace)[name] != 1 for name in late[:3])
     return Doubts(tuple(missing), reasons, began_late, bool(unclosed))
 
@@ -554,7 +554,7 @@ def _has_unclear_operations(execution: Execution) -> bool:
 def excuse_violations(result: CheckResult, doubts: Doubts) -> CheckResult:
     """Makes the result UNKNOWN, and its first violation a suspect."""
     why = listed([what for what, _ in doubts.missing])
-    excuse = doubts.missing[0][0].reworded(f"But {why}, which may explain it.")
+    excuse = doubts.missing[0][0].reworded(why).as_caveat()
     excused = suspend(result, excuse, (COMPLETE,) if doubts.unclosed else ())
     return replace(excused, reasons=(*excused.reasons, *doubts.reasons))
 

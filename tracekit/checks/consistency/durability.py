@@ -134,8 +134,12 @@ def _final_reads(subhistories: Subhistories, budget: Budget) -> tuple[list[Broke
         reasons.append(budget.spent.reworded(why))
         tried.append(f"--check consistency.durability --budget {max(10 * budget.seconds, 600):g}s")
     elif not compared:
-        why = "no final read succeeded; read once more after all updates have propagated"
-        reasons.append(Statement(Why.NOT_SETTLED, why))
+        why = "no final read succeeded"
+        reasons.append(
+            Statement(Why.NOT_SETTLED, why).with_step(
+                "read once more after all updates have propagated"
+            )
+        )
     elif unread:
         why = f"no final read of {subhistories.listed(unread)} succeeded"
         reasons.append(Statement(Why.NOT_SETTLED, why))
@@ -148,13 +152,16 @@ def _final_reads(subhistories: Subhistories, budget: Budget) -> tuple[list[Broke
         tried.append(GIVE_SKEW)
 
     which = "those that are marked final" if is_marked else "those after the settling time"
+    reads = "reads marked final" if is_marked else "reads after the settling time"
     if trusts_last_read and not execution.derive(find_final).any():
         which = "the read that started last"
+        reads = "the last read"
+    plain = f"only {reads} must see every write"
     return broken, CheckResult(
         examined={"final reads": compared} if compared else {},
         reasons=tuple(reasons),
         tried=tuple(tried),
-        rests_on=(Statement(Assumed.CONVENTION, f"final reads: {which}"),),
+        rests_on=(Statement(Assumed.CONVENTION, f"final reads: {which}", plain=plain),),
     )
 
 

@@ -40,7 +40,10 @@ BEFORE = Statement(
     Link.REAL_TIME, "started after the other finished", tie="started after {} finished"
 )
 BEFORE_REVERSED = Statement(
-    Link.REAL_TIME, "finished before the other started", tie="finished before {} started"
+    Link.REAL_TIME,
+    "finished before the other started",
+    tie="finished before {} started",
+    is_reversed=True,
 )
 READS_FROM = Statement(Link.READS_FROM, "read-from")
 """The reasons why one operation precedes another."""

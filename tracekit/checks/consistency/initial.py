@@ -19,7 +19,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key
 from tracekit.checks.consistency.doubts import doubts_of
 from tracekit.checks.consistency.subhistories import (
     Subhistories,
@@ -121,13 +121,10 @@ def assumed_empty(choice: Choice) -> tuple[Guess, ...]:
     if choice.initial is not None or not choice.model.empty:
         return ()
     empty = choice.model.empty
+    declare = choice.option(initial=empty)
+    plain = f"values start as {empty}"
     return (
-        Guess(
-            Assumed.INITIAL_VALUE,
-            f"initial value: {empty}",
-            "assumed",
-            choice.option(initial=empty),
-        ),
+        Guess(Assumed.INITIAL_VALUE, f"initial value: {empty}", "assumed", declare, plain=plain),
     )
 
 
@@ -139,7 +136,16 @@ def inferred(choice: Choice, value: str | None) -> Guess:
     evidence = f"{AS_FIRST_READ}; the run never writes " + ("it" if value else "them")
     chosen = f"initial value: {value}" if value else "initial values: one for each key"
     declare = choice.option(initial=value or "any")
-    return Guess(Assumed.INITIAL_VALUE, chosen, evidence, declare, value=value)
+    plain = f"values start as {value} (as first read)" if value else "keys start as first read"
+    return Guess(
+        Assumed.INITIAL_VALUE,
+        chosen,
+        evidence,
+        declare,
+        key=Key.FIRST_READ,
+        plain=plain,
+        value=value,
+    )
 
 
 def doubtful(choice: Choice, objects: str, value: str | None, written: bool = False) -> Guess:
@@ -162,7 +168,13 @@ def doubtful(choice: Choice, objects: str, value: str | None, written: bool = Fa
     )
     chosen = f"initial value of {objects}: {value or 'any value'}"
     return Guess(
-        Assumed.INITIAL_VALUE, chosen, AS_FIRST_READ, choice.option(initial=value or "any"), [other]
+        Assumed.INITIAL_VALUE,
+        chosen,
+        AS_FIRST_READ,
+        choice.option(initial=value or "any"),
+        [other],
+        key=Key.FIRST_READ,
+        plain=f"{objects} started as {value or 'any value'} (as first read)",
     )
 
 

@@ -19,6 +19,7 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.gaps import unless_idle
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
@@ -569,10 +570,7 @@ class Ring(Timeline):
     def unsettled(self) -> Statement | None:
         """Why the ring may still have been changing at the end; None if declared settled."""
         if not self.trace.run.quiescent:
-            return Statement(
-                Why.NOT_SETTLED,
-                "the run is not marked quiescent, so it may have ended before the ring stabilized",
-            )
+            return unless_idle("it may have ended before the ring stabilized")
         return self.unhealed
 
     @cached_property
@@ -580,7 +578,11 @@ class Ring(Timeline):
         """What may explain a mistake in a ring that needs to be right only eventually."""
         if self._is_shared.any():
             node = self.value("dht.node", self.states.at[self._is_shared.argmax()])
-            return Statement(Why.ORDER_UNKNOWN, f"several processes speak for node {node}")
+            return Statement(
+                Why.ORDER_UNKNOWN,
+                f"several processes speak for node {node}",
+                step="give each process a node of its own",
+            )
         if not self.trace.run.quiescent:
             sentence = "the ring is not known to have settled (--settle declares that)"
             return Statement(Why.NOT_SETTLED, sentence)

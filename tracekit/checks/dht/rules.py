@@ -39,6 +39,7 @@ from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unles
 from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.rule import Finding, every, rule
 from tracekit.execution import Execution
+from tracekit.order.physical_clocks.sources import assume_order
 from tracekit.results import Violation
 from tracekit.vocabulary.dht import EVENTUAL
 
@@ -96,7 +97,7 @@ def lookup(ring: Ring) -> Finding:
     if ring.is_eventual:
         missing = "no line says that the node that was found is on the ring"
     why = Statement(Why.EVENTS_MISSING, missing)
-    order = Statement(Assumed.REAL_TIME, f"order between hosts: {ring.time.text}")
+    order = assume_order("order between hosts", ring.time.text)
     if NO in answers or not is_suspect.any():
         return every(lookups, answers, describe, why, rests_on=(order,) if NO in answers else ())
     answers[is_suspect] = NO  # With a doubt, the first is shown as a suspicion.
@@ -106,8 +107,10 @@ def lookup(ring: Ring) -> Finding:
 def _excuse_results(ring: Ring) -> Statement:
     """Returns why suspect results are not violations."""
     if not ring.is_eventual:
-        sentence = "the start of the lookup is not recorded (record dht.lookup or dht.init)"
-        return Statement(Why.EVENTS_MISSING, sentence)
+        sentence = "the start of the lookup is not recorded"
+        return Statement(Why.EVENTS_MISSING, sentence).with_step(
+            "record dht.lookup or dht.init", in_brackets=True
+        )
     sentence = "no times show that the ring had been stable for as long as --settle says"
     return ring.excuse or Statement(Why.NOT_SETTLED, sentence)
 

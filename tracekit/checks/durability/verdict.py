@@ -6,19 +6,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from tracekit.base.arrays import isin, unique
-from tracekit.base.statements import Assumed, Statement, Why, has_code
+from tracekit.base.statements import Assumed, Key, Statement, Why, has_code
 from tracekit.base.words import count, duration, shorten
 from tracekit.checks.consistency.caveats import add_caveats
 from tracekit.checks.consistency.client_check import CALLS
 from tracekit.checks.consistency.convergence.final_reads import SETTLE
 from tracekit.checks.consistency.corrected_clocks import judge_with_corrected_clocks
 from tracekit.checks.consistency.doubts import ALWAYS, doubts_of, excuse_violations
-from tracekit.checks.consistency.history import (
-    BEFORE,
-    GIVE_SKEW,
-    History,
-    history_of,
-)
+from tracekit.checks.consistency.history import BEFORE, GIVE_SKEW, History, history_of
 from tracekit.checks.consistency.tally import ACKNOWLEDGED, LOST_WRITES, describe_tally
 from tracekit.checks.durability.accesses import Sort
 from tracekit.checks.durability.losses import Losses, find_losses, find_weak_models
@@ -104,7 +99,7 @@ def _why_uncertain(execution: Execution, unreadable: Sequence[Statement]) -> Ite
     if ABANDONED in operations.problems:
         yield Statement(Why.AMBIGUOUS, "a response may belong to an earlier call of its client")
     if operations.real_time.is_unknown:
-        yield Statement(Why.ORDER_UNKNOWN, "the logs have no timestamps")
+        yield Statement(Why.ORDER_UNKNOWN, "the logs have no timestamps", key=Key.NO_TIMES)
     gaps = execution.derive(Gaps)
     with_gaps = execution.trace.process[gaps.rows_after_gap]
     clients = with_gaps[isin(with_gaps, operations.process)]

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Set
 from dataclasses import replace
 
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.history import GIVE_SKEW, history_of, transactional
 from tracekit.checks.consistency.ladder import FAMILIES, in_turn
@@ -27,11 +27,12 @@ def without_real_time(execution: Execution) -> Statement | None:
         return Statement(
             Why.ORDER_UNKNOWN,
             "no invocation is recorded, so it is not known when transactions started",
+            step="log the start of each transaction",
         )
     if real_time.skew_ns is not None:
         return None
     if real_time.is_unknown:
-        return Statement(Why.ORDER_UNKNOWN, real_time.description)
+        return Statement(Why.ORDER_UNKNOWN, real_time.description, key=Key.NO_TIMES)
     why = real_time.description if real_time.refuted else "the clients' clock skew has no bound"
     return Statement(Why.CLOCKS_DIFFER, why)
 

@@ -66,11 +66,9 @@ class Counters:
 
         if txns.declared_initial is None and len(self.reads):
             preloaded = self._preloaded(txns)
-            why = (
-                "with a read of a counter that may not have started at 0; "
-                "record its first value as a write, or use --model rw-register:initial=NUMBER"
-            )
-            txns.skip(self.reads.txn[preloaded], why, Why.UNDECLARED)
+            why = "with a read of a counter that may not have started at 0"
+            step = "record its first value as a write, or use --model rw-register:initial=NUMBER"
+            txns.skip(self.reads.txn[preloaded], why, Why.UNDECLARED, step)
             self.reads = self.reads[~preloaded]
 
     def _preloaded(self, txns: Transactions) -> Bool:

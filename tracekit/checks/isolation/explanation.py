@@ -65,7 +65,7 @@ SENTENCES: Mapping[str, str] = {
     ),
     "phantom-read": "Phantom: {who} {also}, and then {did}. Its own changes do not explain that.",
     "lost-update": (
-        "Lost update: {other} {also}, and {who} read the same version. "
+        "Lost update: {other} {also}, and {who} read the same version{apart}. "
         "Both changed it and committed, so one changed a version that it had not seen."
     ),
 }
@@ -219,11 +219,10 @@ def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation
         sentence = "Thin-air read: {who} {did}, but no written value explains that."
 
     # A read of a list may end with the reader's own appends.
-    if anomaly == "lost-update" and did != also:
-        sentence = sentence.replace(
-            "the same version.", "the same version, apart from their own changes."
-        )
-    summary = sentence.format(who=builder.who(at), did=did, other=builder.who(steps[0]), also=also)
+    apart = ", apart from their own changes" if did != also else ""
+    summary = sentence.format(
+        who=builder.who(at), did=did, other=builder.who(steps[0]), also=also, apart=apart
+    )
     return builder.violation(
         anomaly,
         summary,

@@ -116,15 +116,9 @@ class Scans:
         self._parsed_key = cache(txns.keys.parsed)
         self._index(steps[steps.f != F.SCAN] + returned)
         self.steps = expand_steps(txns, steps, steps.f == F.SCAN, self._expand_scan)
-        why = (
-            "with a scan that found a key which nobody had written; "
-            "record the values that scans find, or use"
-        )
-        txns.skip(
-            txns.steps.txn[self._scans_of_unwritten_keys],
-            f"{why} --model rw-register:initial=VALUE",
-            Why.UNDECLARED,
-        )
+        why = "with a scan that found a key which nobody had written"
+        step = "record the values that scans find, or use --model rw-register:initial=VALUE"
+        txns.skip(txns.steps.txn[self._scans_of_unwritten_keys], why, Why.UNDECLARED, step)
 
     def _index(self, steps: MicroOps) -> None:
         """Sorts the keys and the writes, so that a range or a key's writes can be found quickly."""

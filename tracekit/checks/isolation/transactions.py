@@ -312,15 +312,16 @@ class Transactions:
     def __len__(self) -> int:
         return self.initial
 
-    def skip(self, txns: Int64, why: str, code: Why = Why.UNSUPPORTED) -> None:
+    def skip(self, txns: Int64, why: str, code: Why = Why.UNSUPPORTED, step: str = "") -> None:
         """Records the reason why some transactions are not fully judged."""
         if len(txns):
             row = int(self.row[txns.min()])
             trace = self.execution.trace
             place = ", ".join(filter(None, [trace.event(row), trace.source(row)]))
-            self.reasons.append(
-                Statement(code, f"{count(len(unique(txns)), 'transaction')} {why} (first: {place})")
-            )
+            what = f"{count(len(unique(txns)), 'transaction')} {why}"
+            plain = f"{what} (first: {place})"
+            sentence = f"{what}; {step} (first: {place})" if step else plain
+            self.reasons.append(Statement(code, sentence, plain=plain, step=step))
 
     @cached_property
     def in_session(self) -> Bool:
@@ -339,7 +340,7 @@ class Transactions:
             f"the client of {self.event(overlapped[0])} ran several transactions at once, "
             "so their order is not known"
         )
-        return [Statement(Why.ORDER_UNKNOWN, why)]
+        return [Statement(Why.ORDER_UNKNOWN, why, step="give each thread of a client its own name")]
 
     @cached_property
     def by_session(self) -> Ints:

@@ -170,8 +170,8 @@ class Versions:
         anomalies = anomalies[is_committed]
         reader = reader[is_committed]
         if name == "garbage-read" and txns.any_initial:
-            why = "that read elements which a list may have held initially; record them as appends"
-            txns.skip(reader, why, Why.EVENTS_MISSING)
+            why = "that read elements which a list may have held initially"
+            txns.skip(reader, why, Why.EVENTS_MISSING, "record them as appends")
             return anomalies[:0]
         if name not in UNWRITTEN or txns.unreadable_from == NEVER:
             return anomalies

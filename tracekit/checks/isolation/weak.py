@@ -76,7 +76,9 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
     )
     return replace(
         decision,
-        reason=Statement(Why.AMBIGUOUS, f"{why}; write each value once, or append to lists"),
+        reason=Statement(Why.AMBIGUOUS, f"{why}").with_step(
+            "write each value once, or append to lists"
+        ),
     )
 
 

@@ -26,6 +26,7 @@ from tracekit.checks.rules.answers import NO, Answers
 from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.execution import Execution
+from tracekit.order.physical_clocks.sources import assume_order
 from tracekit.trace.schema import Kind
 
 
@@ -300,9 +301,8 @@ class Holdings:
         for at in self.all.at[self.mode == UNCLEAR][:1]:
             return Statement(
                 Why.FIELD_MISSING,
-                f"lock.mode is neither shared nor exclusive at {self.locks.event(at)}; "
-                "record one of these two values",
-            )
+                f"lock.mode is neither shared nor exclusive at {self.locks.event(at)}",
+            ).with_step("record one of these two values")
         return self.locks.doubt(self.events.at[self.vague])
 
     @property
@@ -315,14 +315,16 @@ class Holdings:
             )
         if len(self) and (self.all.lock < 0).all():
             return self.order, Statement(
-                Assumed.MODEL, "one lock (assumed: lock.name is not recorded)"
+                Assumed.MODEL,
+                "one lock (assumed: lock.name is not recorded)",
+                plain="there is one lock, since none is named",
             )
         return (self.order,)
 
     @property
     def order(self) -> Statement:
         """The assumption about how the events are ordered in real time."""
-        return Statement(Assumed.REAL_TIME, f"lock order: {self.time.text}")
+        return assume_order("lock order", self.time.text)
 
 
 def identified(events: Events) -> Bool:

@@ -6,7 +6,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Key, Statement, Why, plain_of
 from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
@@ -50,7 +50,11 @@ UNORDERED = 0
 UNSURE = 7
 BEGINS_LATE = 8
 WHY = (
-    Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it relative to {event}"),
+    Statement(
+        Why.ORDER_UNKNOWN,
+        "neither messages nor a clock order it relative to {event}",
+        key=Key.UNORDERED,
+    ),
     Statement(
         Why.AMBIGUOUS,
         "{first} or {second} was granted the lock twice, and the second grant may either replace "
@@ -72,23 +76,20 @@ WHY = (
     ),
     Statement(
         Why.FIELD_MISSING,
-        "lock.mode is neither shared nor exclusive for {first} or {second}; "
-        "record one of these two values at each grant",
-    ),
+        "lock.mode is neither shared nor exclusive for {first} or {second}",
+    ).with_step("record one of these two values at each grant"),
     Statement(
         Why.AMBIGUOUS,
-        "{first} or {second} may have downgraded an exclusive lock to a shared one; "
-        "record a release with lock.mode at that point",
-    ),
+        "{first} or {second} may have downgraded an exclusive lock to a shared one",
+    ).with_step("record a release with lock.mode at that point"),
     Statement(
         Why.AMBIGUOUS,
         "the order of its events is not certain, their modes differ, or its token was used before",
     ),
     Statement(
         Why.EVENTS_MISSING,
-        "{second} already holds the lock at {event}, and its log does not show since when; "
-        "add its earlier lines",
-    ),
+        "{second} already holds the lock at {event}, and its log does not show since when",
+    ).with_step("add its earlier lines"),
 )
 
 
@@ -99,9 +100,8 @@ def why_undecided(holdings: Holdings, result: Overlaps, cases: Bool) -> Statemen
         first, second = holdings.holders(*pair)
         event = holdings.locks.event(holdings.all.at[pair[1]])
         why = WHY[result.why[case]]
-        return why.reworded(
-            why.format(first=first, second=second, event=event, name=holdings.given_back)
-        )
+        names = {"first": first, "second": second, "event": event, "name": holdings.given_back}
+        return why.reworded(why.format(**names), plain=plain_of(why).format(**names))
     return None
 
 

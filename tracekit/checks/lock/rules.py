@@ -11,7 +11,7 @@ from functools import partial
 import numpy as np
 
 from tracekit.base.arrays import Int64, concat, isin
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.lock.events import EXCLUSIVE, EXTEND, Events, Locks, acquires, releases
 from tracekit.checks.lock.groups import guess_one_group
@@ -42,7 +42,9 @@ from tracekit.results import Violation
 
 lock_rule = partial(rule, Locks)
 UNORDERED_GRANT = Statement(
-    Why.ORDER_UNKNOWN, "neither messages nor a clock order it relative to the previous grant"
+    Why.ORDER_UNKNOWN,
+    "neither messages nor a clock order it relative to the previous grant",
+    key=Key.UNORDERED,
 )
 UNORDERED_EXPIRY = Statement(
     Why.OTHER_PART, "messages in other parts of the run may show that its lease had expired"

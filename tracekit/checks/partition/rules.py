@@ -16,13 +16,14 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, answer
 from tracekit.checks.rules.facts import Facts, expand_ranges, first_difference
 from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.checks.rules.rule import Finding, every, one, rule
 from tracekit.checks.rules.timeline import Timeline
+from tracekit.order.physical_clocks.sources import assume_order
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary.partition import RECORDS
@@ -34,9 +35,8 @@ HANDED_OVER = Statement(
 )
 UNASSIGNED = Statement(
     Why.EVENTS_MISSING,
-    "the consumer may have started over; record partition.assign where it is assigned the "
-    "partition or seeks",
-)
+    "the consumer may have started over",
+).with_step("record partition.assign where it is assigned the partition or seeks")
 OVERTAKEN = Statement(
     Why.EVENTS_MISSING,
     "the consumer skipped this record and got it later, which only an unrecorded seek or consumer "
@@ -426,8 +426,9 @@ def ownership(p: Partitions) -> Finding:
         Why.ORDER_UNKNOWN,
         "its consumer had given up the partition, but it is not known whether another owned it by "
         "then",
+        key=Key.UNORDERED,
     )
-    order = Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}")
+    order = assume_order("order between consumers", time.text)
     rests_on = (order,) if len(deliveries) else ()
     return every(deliveries, answers, describe, why, examined=len(p.delivered), rests_on=rests_on)
 

@@ -101,9 +101,8 @@ class Ballots:
             return None
         return Statement(
             Why.AMBIGUOUS,
-            f"the ballots of round {self._unordered_rounds[0]} can be ordered in two ways; give "
-            "each as two numbers, as in ballot={round}.{id}",
-        )
+            f"the ballots of round {self._unordered_rounds[0]} can be ordered in two ways",
+        ).with_step("give each as two numbers, as in ballot={round}.{id}")
 
 
 def _distinct(column: Column) -> list[str]:

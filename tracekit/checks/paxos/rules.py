@@ -11,7 +11,7 @@ from functools import partial
 import numpy as np
 
 from tracekit.base.arrays import Bool, concat, difference, isin
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Key, Statement, Why
 from tracekit.checks.paxos.choice import judge_proposals
 from tracekit.checks.paxos.promises import acceptor_steps, highest_promise
 from tracekit.checks.paxos.quorums import majority_accepted, majority_promised
@@ -194,7 +194,9 @@ def promise_monotonic(paxos: Paxos) -> Finding:
 
     cases = list(range(len(broken)))
     why = Statement(
-        Why.ORDER_UNKNOWN, "it is not recorded whether it was accepted before the promise"
+        Why.ORDER_UNKNOWN,
+        "it is not recorded whether it was accepted before the promise",
+        key=Key.UNORDERED,
     )
     return Finding(
         examined=len(steps) - len(undecided),

@@ -341,11 +341,8 @@ class Pbft(Timeline):
                 )
             )
         if self.trace.run.f is None:
-            assumed.append(
-                Statement(
-                    Assumed.FAULTS, f"f: {self.f} of {self.n} replicas may be Byzantine (assumed)"
-                )
-            )
+            plain = f"{self.f} of {self.n} replicas may be Byzantine (assumed)"
+            assumed.append(Statement(Assumed.FAULTS, f"f: {plain}", plain=plain))
         return tuple(assumed)
 
     def enough(self, count: Int64, others: int = 0) -> Answers:

@@ -80,10 +80,13 @@ def doubt_misplaced_commands(raft: ServerStates) -> tuple[Statement, ...]:
     sentence = (
         f"{raft.name(at)} applied {shorten(raft.value(command_field, at), 60)} at index "
         f"{raft.shown(first.index[0])} ({raft.place(at)}), but that is the command of entry "
-        f"{raft.shown(homes.index[0])} ({raft.place(homes.at[0])}). Check which entry it applies, "
-        "and that both lines count entries the same way."
+        f"{raft.shown(homes.index[0])} ({raft.place(homes.at[0])})."
     )
-    return (Statement(Why.AMBIGUOUS, sentence),)
+    return (
+        Statement(Why.AMBIGUOUS, sentence).with_step(
+            "check which entry it applies, and that both lines count entries the same way"
+        ),
+    )
 
 
 @immutable

@@ -36,9 +36,8 @@ from tracekit.trace.trace import has_several_logs
 ANY_TERM = MAX_INDEX
 UNLESS_COMPLETE = Statement(
     Why.AMBIGUOUS,
-    "But lines that no template describes may explain it. "
-    "If every change of a log, role and commit index is described, add --complete.",
-)
+    "But lines that no template describes may explain it.",
+).with_step("if every change of a log, role and commit index is described, add --complete")
 
 
 class DescribedLogs:
@@ -297,5 +296,7 @@ class DescribedLogs:
 
 
 def _ask_for(event: str, verbs: str) -> Statement:
-    sentence = f"no template says when {event} (describe such lines with {verbs})"
-    return Statement(Why.EVENTS_MISSING, sentence, undescribed=True)
+    sentence = f"no template says when {event}"
+    return Statement(Why.EVENTS_MISSING, sentence, undescribed=True).with_step(
+        f"describe such lines with {verbs}", in_brackets=True
+    )

@@ -27,13 +27,13 @@ from tracekit.results import Violation
 
 MAY_BE_TERM_OF_ENTRY = Statement(
     Why.AMBIGUOUS,
-    "But no leader is seen to commit it, and a follower may log the entry's term instead of its "
-    "own. Describe the line in which a leader commits, or log `raft.role` in each line.",
-)
+    "But no leader is seen to commit it, and a follower may log the entry's term instead "
+    "of its own.",
+).with_step("describe the line in which a leader commits, or log `raft.role` in each line")
 MAY_BE_LATER = Statement(
     Why.FIELD_MISSING,
-    "But the server may have entered a later term unseen. Log raft.term with each commit.",
-)
+    "But the server may have entered a later term unseen.",
+).with_step("log raft.term with each commit")
 
 
 @immutable

@@ -255,9 +255,9 @@ class Members:
         if not self.assumed or raft.trace.run.n is not None:
             return ()
         servers = raft.sections.agree(raft.count_by_section(raft.members))
-        return (
-            Statement(Assumed.MEMBERS, f"voters: all {servers} processes that run Raft (assumed)"),
-        )
+        sentence = f"voters: all {servers} processes that run Raft (assumed)"
+        cluster = f"{servers} recorded servers are" if servers != 1 else "one server is"
+        return (Statement(Assumed.MEMBERS, sentence, plain=f"the {cluster} the whole cluster"),)
 
     def at(self, position: int) -> Configuration:
         """The configuration in use after an event."""

@@ -22,6 +22,7 @@ OBSERVED = "raft.observed"
 ENTRIES_ACKNOWLEDGED = Statement(
     Assumed.ORDER,
     "an entry counts as acknowledged from the timestamp at which a server's state shows it",
+    routine=True,
 )
 
 

@@ -5,8 +5,6 @@ For missing events, see `tracekit.checks.rules.gaps`.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.trace.building.assemble import describe, fits
@@ -39,25 +37,22 @@ def missing_fields(execution: Execution, *names: str) -> tuple[Statement, ...]:
     The vocabulary gives the right type.
     """
     absent = [name for name in names if not is_recorded(execution, name)]
-    return tuple(Statement(Why.FIELD_MISSING, _why_missing(execution, name)) for name in absent)
+    return tuple(_why_missing(execution, name) for name in absent)
 
 
-def _why_missing(execution: Execution, name: str) -> str:
+def _why_missing(execution: Execution, name: str) -> Statement:
     columns = execution.trace.whole.columns
     column = columns.get(name)
     if column is not None and column.filled.any():
-        return f"{name} is recorded as {describe(column)}, not as {domain_fields()[name].type}"
-    return f"{name} is not recorded{_spelling_hint(name, columns)}"
+        wanted = domain_fields()[name].type
+        sentence = f"{name} is recorded as {describe(column)}, not as {wanted}"
+        return Statement(Why.FIELD_MISSING, sentence, step=f"record {name} as {wanted}")
 
-
-def _spelling_hint(name: str, columns: Iterable[str]) -> str:
-    """A hint if a column differs from the name only in case and separators.
-
-    An example is `` (raft.lastIndex is)``.
-    """
-    normalized = _normalize(name)
-    near = [column for column in columns if column != name and _normalize(column) == normalized]
-    return f" (did you mean {near[0]}?)" if near else ""
+    why = Statement(Why.FIELD_MISSING, f"{name} is not recorded", lacks=name)
+    near = [other for other in columns if other != name and _normalize(other) == _normalize(name)]
+    if not near:
+        return why
+    return why.reworded(f"{why} (did you mean {near[0]}?)", step=f"rename {near[0]} to {name}")
 
 
 def _normalize(name: str) -> str:

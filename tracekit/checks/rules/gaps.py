@@ -42,7 +42,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.immutable import immutable_value
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Key, Statement, Why, facts_of
 from tracekit.base.words import count
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution
@@ -103,6 +103,21 @@ PRINTED = Logging(
 def logging_of(trace: Trace) -> Logging:
     """How a run was logged. Checks ask for these facts, and not for the way that it was read."""
     return PRINTED if trace.run.is_printed else RECORDED
+
+
+def unless_idle(consequence: str) -> Statement:
+    """The reason that a run may have ended before the system was idle."""
+    return Statement(
+        Why.NOT_SETTLED,
+        f"the run is not marked quiescent, so {consequence}",
+        plain=f"nothing says that the system was idle at the end, so {consequence}",
+        step="if it was idle, set assume.quiescent = true in tracekit.toml; if not, log a longer run",
+    )
+
+
+def _gap(sentence: str) -> Statement:
+    """The reason that some events are missing from their process's numbering."""
+    return _missing(f"{sentence} (gaps in seq)", key=Key.LOST_LINES)
 
 
 def _missing(sentence: str, **facts: Any) -> Statement:
@@ -203,7 +218,11 @@ class Gaps:
     def skipped(self, matters: Callable[[str], bool]) -> Statement | None:
         """Describes the skipped rows, and the skipped values of fields that satisfy `matters`."""
         sentence = self.trace.set_aside.describe_relevant(matters)
-        return Statement(Why.INPUT_SKIPPED, sentence) if sentence else self._not_understood(matters)
+        return (
+            Statement(Why.INPUT_SKIPPED, sentence, **facts_of(sentence))
+            if sentence
+            else self._not_understood(matters)
+        )
 
     def _not_understood(self, matters: Callable[[str], bool]) -> Statement | None:
         every = (shape for account in self.trace.accounts for shape in account.shapes)
@@ -216,7 +235,8 @@ class Gaps:
             return None
         total = sum(shape.count for shape in shapes)
         lines = f"{count(total, 'line')} {'was' if total == 1 else 'were'}"
-        return Statement(Why.INPUT_SKIPPED, f"{lines} not understood (first: {shapes[0].place})")
+        sentence = f"{lines} not understood (first: {shapes[0].place})"
+        return Statement(Why.INPUT_SKIPPED, sentence, counts=(total, shapes[0].place))
 
     def field_skipped(self, name: str) -> bool:
         """Whether a value of this field is known to have been skipped."""
@@ -239,7 +259,7 @@ class Gaps:
         They could belong to any process, so they count as a gap in all of them.
         """
         sentence = self.trace.set_aside.describe_losses()
-        return _missing(sentence) if sentence else None
+        return _missing(sentence, key=Key.LOST_LINES) if sentence else None
 
     def in_seq(self, processes: NDArray[np.integer[Any]] | None = None) -> Statement | None:
         """Describes the gaps in `seq` of the processes with these codes, or of all processes."""
@@ -249,9 +269,7 @@ class Gaps:
         if not len(rows):
             return self._in_other_parts(processes) or self.in_transport
         more = f" and in {len(rows) - 1:,} more places" if len(rows) > 1 else ""
-        return _missing(
-            f"events before {self.trace.event(int(rows[0]))}{more} are not recorded (gaps in seq)"
-        )
+        return _gap(f"events before {self.trace.event(int(rows[0]))}{more} are not recorded")
 
     def _in_other_parts(self, processes: NDArray[np.integer[Any]] | None) -> Statement | None:
         trace = self.trace
@@ -260,7 +278,7 @@ class Gaps:
             names = [name for name in names if trace.process_code(name) in processes]
         if not names:
             return None
-        return _missing(f"some events of {names[0]} are not recorded (gaps in seq)")
+        return _gap(f"some events of {names[0]} are not recorded")
 
     @cached_property
     def missing_row_count(self) -> int | None:
@@ -518,15 +536,14 @@ class DeclaredWhole:
 
         name = self.trace.processes[process]
         if name not in self.gaps.declared_whole:
+            plain = f"the start or end of {name} may not be recorded"
             hint = "if the log is complete, declare that with `coverage` in tracekit.run"
-            return _missing(f"the start or end of {name} may not be recorded ({hint})")
+            return _missing(f"{plain} ({hint})", plain=plain, key=Key.NOT_DECLARED_COMPLETE)
         jumps = self.gaps.rows_after_gap[self.trace.process[self.gaps.rows_after_gap] == process]
         if len(jumps):
-            return _missing(
-                f"events before {self.trace.event(int(jumps[0]))} are not recorded (gaps in seq)"
-            )
+            return _gap(f"events before {self.trace.event(int(jumps[0]))} are not recorded")
         if outline and name in outline.missing:
-            return _missing(f"some events of {name} are not recorded (gaps in seq)")
+            return _gap(f"some events of {name} are not recorded")
 
         # A process's own component of its vector clock counts its events, logged or not.
         recorded = outline.events.get(name, np.inf) if outline else np.arange(len(rows)) + 1

@@ -27,10 +27,11 @@ from itertools import pairwise
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.checks.rules.answers import NO, YES, Answers, unless
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
+from tracekit.order.physical_clocks.sources import BY_INDEX
 from tracekit.trace.schema import Kind
 
 
@@ -111,13 +112,20 @@ class Past:
         )
         self.why_no_order: Statement | None = None
         if not self.whole and requests_unrecorded:
-            sentence = f"{next(iter(responses))} is not recorded, nor is a total order (index)"
-            self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
-        elif not self.whole and not any_matched:
-            sentence = (
-                "no message could be matched (message), and no total order (index) is recorded"
+            request = next(iter(responses))
+            self.why_no_order = Statement(
+                Why.ORDER_UNKNOWN,
+                f"{request} is not recorded, nor is a total order (index)",
+                plain=f"no {request} messages show the order of events on different processes",
+                key=Key.UNORDERED,
             )
-            self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
+        elif not self.whole and not any_matched:
+            self.why_no_order = Statement(
+                Why.ORDER_UNKNOWN,
+                "no message could be matched (message), and no total order (index) is recorded",
+                plain="no messages show the order of events on different processes",
+                key=Key.UNORDERED,
+            )
 
     def _only_from_cut_ends(self, unclear: Int64) -> Int64:
         """The positions of the unclear rows, if logs that ended early explain them all.
@@ -163,7 +171,9 @@ class Past:
         """The assumptions about the order. Happens-before needs none."""
         if self.by_messages:
             return ()
-        return (Statement(Assumed.ORDER, "order: one recorder's total order (index)"),)
+        return (
+            Statement(Assumed.ORDER, "order: one recorder's total order (index)", **BY_INDEX.facts),
+        )
 
     @property
     def responses_clause(self) -> str:

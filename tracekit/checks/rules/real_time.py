@@ -5,15 +5,20 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, unique
-from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.order.physical_clocks.offsets import UNBOUNDED, Offsets, offsets_of
 from tracekit.order.physical_clocks.shared_clock import MAX_READING, Basis, Clocks, compare_clocks
 from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
+from tracekit.order.physical_clocks.sources import (
+    BY_INDEX,
+    BY_ROWS,
+    BY_SIMULATOR,
+    ONE_CLOCK,
+    ONLY_MESSAGES,
+)
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS, has_file_order
-from tracekit.trace.provenance.guesses import Guess
 
 BY_MESSAGES = (
     "clock offsets estimated from messages, assuming no drift or jumps (some messages are stamped "
@@ -69,21 +74,19 @@ class RealTime:
         self.total = True
         if timeline.one_recorder:
             self._time = timeline.numbers("index")
-            source = "index (one recorder)"
+            source: str = BY_INDEX
         elif self.clock == "true_time_ns":
             self._time = self.reading
-            source = "the simulator's clock"
+            source = BY_SIMULATOR
         elif in_file_order and not self.clock and has_file_order(timeline.trace):
             self._time = timeline.rows
-            source = "file order (assumed to come from one recorder)"
+            source = BY_ROWS
         else:
             self._time = self.reading if self.clock else None
             self.total = False
-            source = about_clocks or "happens-before only"
+            source = about_clocks or ONLY_MESSAGES
 
-        self.text = Statement(Assumed.REAL_TIME, source)
-        if self.assumed and not self.total:
-            self.text = Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
+        self.text = ONE_CLOCK if self.assumed and not self.total else source
 
     def _compare_clocks(self, at: Int64) -> str:
         """Sets how far the processes' clocks may differ, and returns that in words."""
@@ -202,5 +205,5 @@ def _describe(clocks: Clocks, processes: Int64, asked: bool) -> str:
         )
     one_process = len(processes) < 2 and clocks.skew.common < UNDECLARED
     if one_process or (clocks.basis is Basis.ASSUMED and not asked):
-        return "one shared clock (assumed)"
+        return ONE_CLOCK
     return f"clocks that differ by at most {duration(clocks.skew.largest_declared(processes))}"

@@ -326,10 +326,8 @@ def rule[ViewT: View](
 
         def why_not(execution: Execution) -> str:
             if declaration and occurs(execution) and only_measures(execution):
-                return (
-                    "the run does not declare what this check verifies; "
-                    f"set {declaration} in tracekit.toml"
-                )
+                why = Statement(Why.UNDECLARED, "the run does not declare what this check verifies")
+                return why.with_step(f"set {declaration} in tracekit.toml")
             return if_nothing_examined if if_nothing_examined and occurs(execution) else ""
 
         occurs = applies or (lambda execution: domain_occurs(execution, prefix))
@@ -371,7 +369,7 @@ def _allow_for_gaps(
     skipped = gaps.skipped(matters)
     if not len(finding.broken):
         doubts = (
-            skipped and skipped.reworded(f"{skipped}, which may belong to {domain}"),
+            skipped and skipped.belonging_to(domain),
             finding.doubt,
         )
         return replace(finding, reasons=(*finding.reasons, *filter(None, doubts)))
@@ -385,7 +383,7 @@ def _allow_for_gaps(
     certain = finding.certain()
     if len(certain):
         return replace(finding, broken=certain)
-    return suspect(finding, missing.reworded(f"But {missing}, which may explain it."))
+    return suspect(finding, missing.as_caveat())
 
 
 def _result(

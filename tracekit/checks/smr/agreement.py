@@ -21,11 +21,16 @@ from tracekit.vocabulary.smr import OF_TERM, UNNAMED
 OTHER_BOUNDS = "batches are compared only if they cover the same indexes"
 NOT_COMPARED = Statement(
     Why.AMBIGUOUS,
-    f"{OTHER_BOUNDS} and name their commands (log each command in a line of its own, or leave out "
-    "`command` to check only the order)",
+    f"{OTHER_BOUNDS} and name their commands",
+).with_step(
+    "log each command in a line of its own, or leave out `command` to check only the order",
+    in_brackets=True,
 )
 SEEM_BATCHES = Statement(
-    Why.AMBIGUOUS, f"the line seems to apply a batch ({GIVE_RANGE}), and {OTHER_BOUNDS}"
+    Why.AMBIGUOUS,
+    f"the line seems to apply a batch ({GIVE_RANGE}), and {OTHER_BOUNDS}",
+    plain=f"the line seems to apply a batch, and {OTHER_BOUNDS}",
+    step=GIVE_RANGE,
 )
 
 

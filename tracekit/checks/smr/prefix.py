@@ -25,29 +25,26 @@ UNDESCRIBED_STEPS = Statement(
 )
 MAY_HAVE_JUMPED = Statement(
     Why.EVENTS_MISSING,
-    "the replica skipped or repeated a command, unless it restarted or installed a snapshot "
-    "(describe such lines with `restart` or `install`)",
+    "the replica skipped or repeated a command, unless it restarted or installed a snapshot",
     excusable=False,
     jumps=True,
-)
+).with_step("describe such lines with `restart` or `install`", in_brackets=True)
 LISTS_ARE_BATCHES = Statement(
     Assumed.CONVENTION, "a list of commands is a batch with one index for each (assumed)"
 )
 MAY_BE_BATCH = Statement(
-    Why.AMBIGUOUS, f"the line may apply a batch of commands ({GIVE_RANGE})", excusable=False
-)
+    Why.AMBIGUOUS, "the line may apply a batch of commands", excusable=False
+).with_step(GIVE_RANGE, in_brackets=True)
 MAY_BE_NO_OP = Statement(
     Why.AMBIGUOUS,
-    "the replica skipped an index, and only the whole run shows whether others applied it "
-    "(raise --max-memory to check it in one part)",
+    "the replica skipped an index, and only the whole run shows whether others applied it",
     excusable=False,
-)
+).with_step("raise --max-memory to check it in one part", in_brackets=True)
 MAY_HAVE_STATE = Statement(
     Why.EVENTS_MISSING,
-    "the replica skipped commands that others applied, unless it started from a saved state "
-    "(record that state's index, or describe its line with `install`)",
+    "the replica skipped commands that others applied, unless it started from a saved state",
     excusable=False,
-)
+).with_step("record that state's index, or describe its line with `install`", in_brackets=True)
 
 
 @smr_rule(

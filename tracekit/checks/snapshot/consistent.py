@@ -49,8 +49,9 @@ from tracekit.checks.snapshot.violations import describe_violation, snapshot_nam
 from tracekit.results import CUT_UNCHECKED, Violation
 from tracekit.trace.schema import Kind
 
-NO_EVIDENCE = (
-    "the recorded states show neither a cut nor a total; "
+NO_EVIDENCE = Statement(
+    Why.NOTHING_EXAMINED, "the recorded states show neither a cut nor a total"
+).with_step(
     "log message ids (message), the states' vector clocks (vclock), "
     "or amounts (snapshot.value and snapshot.total)"
 )
@@ -174,11 +175,8 @@ def _recorded_once(r: Recorded) -> Finding:
 def _why_ambiguous(r: Recorded) -> Iterator[Statement]:
     for id in r.ambiguous[:1]:
         name = snapshot_name(r.s, id)
-        sentence = (
-            f"some states of snapshot {name} are logged more often than others; "
-            "give each snapshot its own id"
-        )
-        yield Statement(Why.AMBIGUOUS, sentence)
+        sentence = f"some states of snapshot {name} are logged more often than others"
+        yield Statement(Why.AMBIGUOUS, sentence).with_step("give each snapshot its own id")
 
 
 def _why_incomplete(r: Recorded, examined: int) -> Iterator[Statement]:

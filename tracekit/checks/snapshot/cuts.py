@@ -50,15 +50,15 @@ MIN_HABIT = 3
 """Fewer states than this that are ahead of others do not suggest that clocks count markers."""
 MAY_BE_TRIGGER = Statement(
     Why.AMBIGUOUS,
-    "the state may not include the message that crosses the cut; name markers snapshot.marker, "
-    "give each snapshot its own id, and set snapshot.before_receive if a receipt triggers the "
-    "recording",
+    "the state may not include the message that crosses the cut",
+).with_step(
+    "name markers snapshot.marker, give each snapshot its own id, and set "
+    "snapshot.before_receive if a receipt triggers the recording"
 )
 MAY_COUNT_MARKERS = Statement(
     Why.AMBIGUOUS,
-    "its vector clock is ahead of another state, but clocks may count markers too; "
-    "give messages ids (message)",
-)
+    "its vector clock is ahead of another state, but clocks may count markers too",
+).with_step("give messages ids (message)")
 CLOCKS_SKIP_MARKERS = Statement(
     Assumed.CONVENTION, "the states' vector clocks do not count markers (assumed)"
 )

@@ -36,8 +36,10 @@ MAX_CERTIFICATE_EVENTS = 3_000
 """The most events in a certificate."""
 TOTAL_MAY_CHANGE = Statement(
     Why.AMBIGUOUS,
-    "But no total is declared, and deposits may have changed it. If the total is constant, add "
-    "--check snapshot.consistent; if not, leave the amounts out of the recorded states.",
+    "But no total is declared, and deposits may have changed it.",
+).with_step(
+    "if the total is constant, add --check snapshot.consistent; if not, leave the amounts "
+    "out of the recorded states"
 )
 ONCE = {
     "sender_recorded": (
@@ -129,12 +131,13 @@ def _why_channels_matter(s: Snapshots, whole: Channels) -> Iterator[Statement]:
         return
     first = whole[channel[:1]]
     sentence = (
-        f"a message from {s.names[first.sender[0]]} to {s.names[first.receiver[0]]} was in flight "
-        f"in snapshot {snapshot_name(s, first.snapshot[0])}, but no channel is recorded. "
-        "Either the snapshot loses such messages, or the log leaves out what it records. "
-        "Log the state of each channel, or check only the cut with --check snapshot.consistent."
+        f"a message from {s.names[first.sender[0]]} to {s.names[first.receiver[0]]} was in "
+        f"flight in snapshot {snapshot_name(s, first.snapshot[0])}, but no channel is recorded. "
+        "Either the snapshot loses such messages, or the log leaves out what it records."
     )
-    yield Statement(Why.EVENTS_MISSING, sentence, excusable=False)
+    yield Statement(Why.EVENTS_MISSING, sentence, excusable=False).with_step(
+        "log the state of each channel, or check only the cut with --check snapshot.consistent"
+    )
 
 
 def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:
@@ -221,7 +224,11 @@ def _count_in_flight(s: Snapshots, whole: Channels) -> int | None:
 
 def _assumptions(s: Snapshots) -> Iterator[Statement]:
     if not len(s.declared[0]):
-        yield Statement(Assumed.MEMBERS, "channels: those that carried a message (assumed)")
+        yield Statement(
+            Assumed.MEMBERS,
+            "channels: those that carried a message (assumed)",
+            plain="every channel carried a recorded message",
+        )
     if not s.logs_each_channel:
         yield CHANNELS_UNCHECKED
 

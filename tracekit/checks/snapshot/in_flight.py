@@ -51,8 +51,8 @@ DEFINITION = (
 WITNESS = "sent sender_recorded receiver_recorded channel_recorded received"
 MAY_BE_OPEN = Statement(
     Why.EVENTS_MISSING,
-    "the log may lack some lines about that channel; describe `receive-marker`, or add --complete",
-)
+    "the log may lack some lines about that channel",
+).with_step("describe `receive-marker`, or add --complete")
 NEVER_RECEIVED = Statement(
     Why.EVENTS_MISSING,
     "a message in flight is never received, so it may be lost or the log may end too early",
@@ -63,9 +63,8 @@ MAY_OVERLAP = Statement(
 )
 MAY_BE_PRINTED_LATE = Statement(
     Why.AMBIGUOUS,
-    "all states are logged after the last message, so they may have been recorded earlier; "
-    "log each state when it is recorded",
-)
+    "all states are logged after the last message, so they may have been recorded earlier",
+).with_step("log each state when it is recorded")
 MAY_BE_ELSEWHERE = Statement(
     Why.EVENTS_MISSING,
     "some messages do not show that they go from one recording process to another (peer, message)",

@@ -656,9 +656,10 @@ class Snapshots(Timeline):
             sentence = (
                 f"{messages} received without a recorded send (first: {self.event(strays.min())})"
             )
+            why = Statement(Why.EVENTS_MISSING, sentence)
             if "message" not in self.trace:
-                sentence += "; log an id at both ends of each message"
-            reasons.append(Statement(Why.EVENTS_MISSING, sentence))
+                why = why.with_step("log an id at both ends of each message")
+            reasons.append(why)
         return tuple(reasons)
 
     def why_presumed(self) -> tuple[Statement, ...]:

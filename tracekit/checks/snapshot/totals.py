@@ -8,7 +8,7 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
@@ -22,16 +22,20 @@ from tracekit.trace.schema import Kind
 CHANNELS_UNCHECKED = Statement(
     Assumed.COVERAGE, "channel states are not logged, so they were not checked"
 )
-STILL_RECORDING = (
-    "the log may end before its channels are recorded; describe `receive-marker`, or add --complete"
-)
+STILL_RECORDING = Statement(
+    Why.EVENTS_MISSING, "the log may end before its channels are recorded"
+).with_step("describe `receive-marker`, or add --complete")
 SHARES_MISSING = Statement(
     Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
 )
 UNLOGGED_ARE_EMPTY = Statement(
     Assumed.COVERAGE, "channels without a logged state are empty (assumed)"
 )
-NO_OTHER_PROCESS = Statement(Assumed.MEMBERS, "processes: those that the snapshots name (assumed)")
+NO_OTHER_PROCESS = Statement(
+    Assumed.MEMBERS,
+    "processes: those that the snapshots name (assumed)",
+    plain="the snapshots name every process",
+)
 
 
 class Sums:
@@ -232,9 +236,9 @@ def _why_open(sums: Sums, number: int, total: int, model: int | None, adds_up: i
         return Statement(Why.AMBIGUOUS, f"{finding}, but {MAY_BE_ROUNDED}")
     lacking = number if model is None or not sums.lists_channels[number] else model
     subject = "it" if model is None else f"snapshot {r.name(lacking)}"
-    return Statement(
-        Why.EVENTS_MISSING, f"{finding}, but {_what_is_missing(sums, lacking, subject)}"
-    )
+    missing = _what_is_missing(sums, lacking, subject)
+    why = Statement(Why.EVENTS_MISSING, missing, **facts_of(missing))
+    return why.reworded(f"{finding}, but {why}")
 
 
 def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
@@ -250,15 +254,14 @@ def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
     if r.id[number] in sums.s.still_recording:
         return STILL_RECORDING
     if len(sums.unknown_channels):
-        return (
-            f"{names[sums.unknown_channels[0]]} may have channels that are not logged (declare "
-            "snapshot.outgoing)"
-        )
+        sentence = f"{names[sums.unknown_channels[0]]} may have channels that are not logged"
+        return _declaring(sentence, "snapshot.outgoing")
+    sentence = "reused ids may be from runs with different totals"
+    return sums.why_open or _declaring(sentence, "snapshot.total")
 
-    return (
-        sums.why_open
-        or "reused ids may be from runs with different totals (declare snapshot.total)"
-    )
+
+def _declaring(sentence: str, field: str) -> Statement:
+    return Statement(Why.EVENTS_MISSING, sentence).with_step(f"declare {field}", in_brackets=True)
 
 
 def _assumptions(sums: Sums, is_right: Bool, is_wrong: Bool) -> Iterator[Statement]:

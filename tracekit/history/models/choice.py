@@ -48,6 +48,16 @@ ASSERTING = {"fail": "asserts", "nil": "any", "revision": "asserts"}
 """The non-default value of each option."""
 
 
+OBJECTS = {
+    "kv": "a key-value store",
+    "register": "one register",
+    "cas-register": "one register",
+    "rw-register": "registers",
+    **{name: f"a {name}" for name in ("counter", "set", "queue", "stack", "bag", "log", "lock")},
+}
+"""By model, what the calls act on."""
+
+
 class Chosen(StrEnum):
     """How a model was chosen. The value is the word that results use for it."""
 
@@ -84,11 +94,35 @@ class Choice:
     @property
     def text(self) -> Statement:
         """The assumption that results list, such as ``model: kv, fail=asserts (declared)``."""
-        described = f"model: {', '.join([self.model.name, *self._options()])}"
+        name = self.model.name
+        model = ", ".join([name, *self._options()])
+        plain = f"the model is {model}"
         if self.origin is Chosen.INFERRED:
-            return Guess(Assumed.MODEL, described, self.origin, self.option())
+            if model in OBJECTS:
+                plain = f"the calls act on {OBJECTS[model]}"
+            plain += " (see --model)"
+            return Guess(
+                Assumed.MODEL,
+                f"model: {model}",
+                self.origin,
+                self.option(),
+                plain=plain,
+                model=name,
+            )
+
         origin = f"{self.origin} {self.workload}" if self.workload else self.origin
-        return Statement(Assumed.MODEL, f"{described} ({origin})")
+        if self.origin is Chosen.ASKED:
+            plain += ", as you asked"
+        elif self.origin is not Chosen.DECLARED:
+            plain += f" ({origin})"
+        is_declared = self.origin is Chosen.DECLARED
+        return Statement(
+            Assumed.MODEL,
+            f"model: {model} ({origin})",
+            plain=plain,
+            routine=is_declared,
+            model=name,
+        )
 
     def _options(self, **changes: str) -> list[str]:
         """The options that differ from their defaults, as ``name=value``."""

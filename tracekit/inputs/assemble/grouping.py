@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from tracekit.base.arrays import unique
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key, has_key
 from tracekit.base.usercode import names_file
 from tracekit.inputs.assemble.aligning import MAX_ZONE_HOURS, on_nearest_days, time_range
 from tracekit.inputs.assemble.series import follow_each_other
-from tracekit.trace.building.vectors import UNNAMED, describes_components
+from tracekit.trace.building.vectors import UNNAMED
 from tracekit.trace.join import first_seqs
 from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
@@ -161,7 +161,7 @@ def _recorded_processes(log: Trace) -> frozenset[str]:
     if log.fragment:
         return log.fragment.covers
     recorded = frozenset(first_seqs(log)) - {NEMESIS}
-    if not any(map(describes_components, log.inferred)):
+    if not has_key(log.inferred, Key.COMPONENTS):
         return recorded
     # Other logs know such a process only by its position in their clocks.
     components = enumerate(log.processes[: log.components])
@@ -224,7 +224,12 @@ def guess_joined(logs: Sequence[Trace]) -> Guess:
             Alternative("each is a separate run", evidence, "--separate", reverses=(VIOLATION,))
         )
     return Guess(
-        Assumed.READER, "the logs are one run", "they record different processes", "--join", others
+        Assumed.READER,
+        "the logs are one run",
+        "they record different processes",
+        "--join",
+        others,
+        obvious=True,
     )
 
 

@@ -107,6 +107,7 @@ def doubt(
         "assumed",
         READ_WHOLE,
         [other],
+        plain="the log can be read in pieces",
     )
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.base.arrays import Int64, inverse_permutation, isin
-from tracekit.base.statements import facts_of
+from tracekit.base.statements import Key, key_of
 from tracekit.inputs.chunked.adapter import Reading, event_lines
 from tracekit.inputs.chunked.mapped import Mapped
 from tracekit.inputs.chunked.raw import RawChunk
@@ -93,9 +93,7 @@ class Described(Mapped):
         reading = super().read(file, raw, scope)
         if self.mapping.one_recorder:
             return reading
-        statements = tuple(
-            phrase for phrase in reading.trace.inferred if facts_of(phrase).get("about") == "index"
-        )
+        statements = tuple(one for one in reading.trace.inferred if key_of(one) == Key.LINE_ORDER)
         return reading._replace(
             trace=without_line_order(reading.trace), finish=partial(_with_index, statements)
         )

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.statements import Assumed, code_of, facts_of
+from tracekit.base.statements import Assumed, Key, code_of, key_of
 from tracekit.inputs.chunked.adapter import Adapter, Reading, event_lines
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.totals import statement_from, statement_to_json
@@ -136,10 +136,7 @@ def _may_be_pairs(trace: Trace) -> bool:
 
 
 def _is_about_start(statement: str) -> bool:
-    return (
-        code_of(statement) == Assumed.INITIAL_VALUE
-        or facts_of(statement).get("about") == "coverage"
-    )
+    return code_of(statement) == Assumed.INITIAL_VALUE or key_of(statement) == Key.ABSENT_EVENTS
 
 
 def _names_test(statement: str) -> bool:

@@ -11,12 +11,13 @@ import numpy as np
 
 from tracekit.base.arrays import concat
 from tracekit.base.locations import parse_place
+from tracekit.base.statements import facts_of
 from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.trace.columns import Column
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import with_evidence
-from tracekit.trace.provenance.marks import SAMPLED
+from tracekit.trace.provenance.marks import SAMPLED, left_out_at
 from tracekit.trace.trace import SetAsides, Trace
 
 
@@ -73,26 +74,24 @@ class RawChunk:
 
     def line(self, line: int) -> Line:
         """Returns a line with its place in the log."""
-        return Line(*self._place(line), self.bytes_of(line).decode("latin-1"))
+        return Line(*self.place_of(line), self.bytes_of(line).decode("latin-1"))
 
     def line_at(self, place: str) -> int:
         """Returns the line that a reader's ``file:line`` names, or 0 if it names another file."""
         name, line = parse_place(place)
         return line if line and name == self.name else 0
 
-    def _place(self, line: int) -> tuple[str, int]:
+    def place_of(self, line: int) -> tuple[str, int]:
+        """Returns the file of the log that has a line, and the line's number there."""
         if 0 < line <= len(self.context):
             earlier = self.context[line - 1]
             return earlier.file, earlier.number
         return self.file, line + self.shift
 
     def relocate_text(self, text: str) -> str:
-        """Makes the places in a reader's sentence point at the log."""
-        text = re.sub(
-            r"(?<=\bline )\d{1,18}", lambda match: str(self._place(int(match[0]))[1]), text
-        )
+        """Makes each ``file:line`` that a reader has written point at the log."""
         place = rf"(?<!\S){re.escape(self.name)}:(\d{{1,18}})"
-        return re.sub(place, lambda match: "{}:{}".format(*self._place(int(match[1]))), text)
+        return re.sub(place, lambda match: "{}:{}".format(*self.place_of(int(match[1]))), text)
 
     def _relocate_account(self, account: Account) -> Account:
         shapes = tuple(
@@ -110,15 +109,14 @@ class RawChunk:
             columns["source"] = constant(self.file, len(trace))
         accounts = tuple(map(self._relocate_account, trace.accounts))
         skipped = tuple(replace(entry, place=moved(entry.place)) for entry in trace.set_aside.first)
-        other = {
-            key: moved(value) if key == SAMPLED and isinstance(value, str) else value
-            for key, value in trace.run.other.items()
-        }
+        run = trace.run
+        if left_out := facts_of(run.other.get(SAMPLED, "")).get("line"):
+            run = run.with_mark(SAMPLED, left_out_at(self.place_of(left_out)[1]))
         return replace(
             trace,
             columns=columns,
             accounts=accounts,
             set_aside=SetAsides(trace.set_aside.counts, skipped),
-            run=replace(trace.run, other=other),
+            run=run,
             inferred=with_evidence(trace.inferred, moved),
         )

@@ -12,6 +12,7 @@ import numpy as np
 import orjson
 
 from tracekit.base.arrays import Int64, concat, isin, unique
+from tracekit.base.locations import parse_error_place
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.ordering import doubt_chunk
 from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt
@@ -76,8 +77,9 @@ class Stream:
         try:
             reading = self.adapter.read(MemoryPath.of_file(self.path, raw.text), raw, scope)
         except TracekitError as error:
-            if error.at and error.at.startswith((f"{self.path}, line", f"{raw.name}, line")):
-                error.at = raw.relocate_text(error.at.replace(str(self.path), at, 1))
+            name, line = parse_error_place(error.at)
+            if line and name in (str(self.path), raw.name):
+                error.at = f"{name.replace(str(self.path), at)}, line {raw.place_of(line)[1]}"
             if error.found and error.found.startswith(f"{raw.name}:"):
                 place, gap, text = error.found.partition("  ")
                 error.found = raw.relocate_text(place) + gap + text

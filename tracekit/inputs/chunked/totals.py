@@ -16,6 +16,7 @@ from tracekit.inputs.read.accounts.tallies import CARRIED, Tally, tally_of
 from tracekit.trace.provenance.accounts import UNMATCHED, Account, Shape, TemplateUse, joint_uses
 from tracekit.trace.provenance.guesses import ANY_FIELD, DRAFT, Alternative, Guess
 from tracekit.trace.provenance.marks import SAMPLED
+from tracekit.trace.provenance.stored_sentences import load_facts
 from tracekit.trace.trace import NO_EVENT, SetAside, SetAsides, Trace
 
 SO_FAR = "so_far"
@@ -323,7 +324,5 @@ def _guess_from(entry: Mapping[str, Any]) -> Guess:
 
 
 def _facts(entry: Mapping[str, Any]) -> dict[str, Any]:
-    return {
-        name: tuple(value) if isinstance(value, list) else value
-        for name, value in entry["facts"].items()
-    }
+    facts = load_facts(entry["text"], entry["facts"])
+    return {name: tuple(one) if isinstance(one, list) else one for name, one in facts.items()}

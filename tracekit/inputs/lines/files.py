@@ -17,6 +17,7 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.locations import parse_place
+from tracekit.base.statements import Key, has_key
 from tracekit.base.words import shorten
 from tracekit.english.headers import find_message
 from tracekit.errors import TracekitError
@@ -24,7 +25,7 @@ from tracekit.history.operations import client_rows
 from tracekit.inputs.find.paths import STORED, stored_history
 from tracekit.inputs.lines.texts import Text, open_once, open_texts, read_pieces
 from tracekit.inputs.open.text import clean_text, head_of, is_binary
-from tracekit.inputs.open.wrappers.prefixes import has_log_records, numbers_log_records
+from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.schema import Kind
@@ -114,7 +115,7 @@ class LogFiles:
             return False
         # A mapping may be written for OTLP's own JSON, whose lines are not the records.
         notes = [account.notes for account in self.accounts if account.source in names]
-        return all(map(numbers_log_records, notes)) or not has_log_records(path)
+        return all(has_key(own, Key.ONLY_LOG_RECORDS) for own in notes) or not has_log_records(path)
 
     def quote(self, places: Iterable[str]) -> dict[str, str]:
         """The line at each ``file:line``, if the file is one of these and can still be read."""

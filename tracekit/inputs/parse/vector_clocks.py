@@ -13,6 +13,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.building.vectors import FEWER_CLOCKS, Entries
@@ -252,7 +253,8 @@ def _describe_convention(
         what = f"{starts[0]}"
     else:
         what = f"{starts[0]} to {starts[-1]}, depending on the process"
+    ordered = "each process's events are ordered by its own clock component"
     return (
-        "each process's events are ordered by its own clock component",
+        Statement(Assumed.READER, ordered, obvious=True),
         f"vector clocks start at {what}",
     )

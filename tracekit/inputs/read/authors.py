@@ -19,7 +19,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, worded
 from tracekit.english.grammar import PROSE
 from tracekit.english.labels import CAPTION, COMMON_NAME
 from tracekit.inputs.parse.times.rollovers import DAY
@@ -41,7 +41,7 @@ COMMAND = (
 BREAK = rf"^\s*```|^[\w *#-]{{3,40}}:\W*$|(?:{PROSE}).*:\W*$"
 """Matches a line of a report after which another log may begin: a fence, a heading, or a sentence
 that leads to it."""
-SPLIT = "put each server's log in a separate file"
+SPLIT = worded("put each server's log in a separate file", "log each server to a separate file")
 NEAREST, ABOVE, BELOW, NOBODY, APART = range(5)
 """Who gets the lines whose server is in doubt. With `APART`, each start in a log without names is
 another server."""

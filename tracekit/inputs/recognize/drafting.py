@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from tracekit.base import shell
 from tracekit.base.line_options import OPTION
+from tracekit.base.statements import worded
 from tracekit.base.words import clean, listed, shorten
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
@@ -154,4 +155,7 @@ def how_to_save(arguments: Sequence[str], corrections: Sequence[str] = ()) -> st
     files = shell.inputs(arguments if len(arguments) <= 5 else ["FILES"])
     options = (word for line in corrections for word in (OPTION, line))
     infer = shell.command("convert", *files, *options, "--infer")
-    return f"to review or edit the drafted mapping: {infer} > {shell.quoted(f'{name}.toml')}"
+    command = f"{infer} > {shell.quoted(f'{name}.toml')}"
+    return worded(
+        f"to review or edit the drafted mapping: {command}", f"to edit the guess: {command}"
+    )

@@ -14,12 +14,13 @@ from pathlib import Path
 
 from tracekit.base.arrays import unique
 from tracekit.base.spelling import is_near_miss
+from tracekit.base.statements import Key, has_key
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.recognize.choice import NATIVE
 from tracekit.inputs.recognize.detection import GENERIC
 from tracekit.trace.building.assemble import UNKNOWN_KIND, has_own_events
-from tracekit.trace.parquet import MAGIC, UNDECLARED, open_parquet
+from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.provenance.accounts import DRAFTED, UNREAD
 from tracekit.trace.schema import FIELD, Kind
 from tracekit.trace.tables.arrow_types import ROW_LABELS
@@ -61,7 +62,8 @@ def _has_words_of_its_own(log: Trace) -> bool:
         return False
     from tracekit.inputs.read.drafts.omissions.own_fields import may_supply_field
 
-    is_declared = readers_of(log) == {"tracekit-jsonl"} and UNDECLARED not in log.inferred
+    has_version = not has_key(log.inferred, Key.UNDECLARED_SCHEMA)
+    is_declared = readers_of(log) == {"tracekit-jsonl"} and has_version
     return not is_declared and may_supply_field(log, foreign)
 
 

@@ -12,6 +12,7 @@ from functools import cache
 
 from tracekit.base.arrays import unique
 from tracekit.base.spelling import split_words
+from tracekit.base.statements import Assumed, Key, Statement
 from tracekit.english.activity import HAS_APPLIED
 from tracekit.english.labels import (
     MESSAGE_LABELS,
@@ -24,8 +25,10 @@ from tracekit.english.lists import WORDS, word_list
 from tracekit.inputs.recognize.mentions import labelled
 from tracekit.trace.trace import Trace
 
-SKIPPED = (
-    "this server log has no events to check, but it is still searched for the causes of violations"
+SKIPPED = Statement(
+    Assumed.READER,
+    "this server log has no events to check, but it is still searched for the causes of violations",
+    key=Key.SERVER_LOG,
 )
 MAX_SERVERS = 1000
 ID = r"[\w.:/#@-]*\d[\w-]*"

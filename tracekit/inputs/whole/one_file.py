@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, TypeGuard
 
 from tracekit.base.line_options import Lines, as_lines
 from tracekit.base.memory import sharing_results
+from tracekit.base.statements import Key, has_key
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
@@ -20,12 +21,7 @@ from tracekit.inputs.find.table_parts import as_file, with_missing_parts
 from tracekit.inputs.open.memory_files import MemoryPath, with_origin
 from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.open.wrappers.prefixes import (
-    has_log_records,
-    is_otlp,
-    is_wrapped,
-    numbers_log_records,
-)
+from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_otlp, is_wrapped
 from tracekit.inputs.recognize.catalog import format_of_folder
 from tracekit.inputs.recognize.choice import (
     INFER,
@@ -150,7 +146,8 @@ def _read_logs(file: Path, choices: Sequence[Choice], progress: Progress | None)
         traces = [without_false_order(trace, file.origin, file.origin.ranks) for trace in traces]
     with sharing_results():  # Each run looks for its times in the same text.
         ordered = [in_real_order(trace, file) for trace in traces]
-    if any(numbers_log_records(account.notes) for trace in traces for account in trace.accounts):
+    notes = (note for trace in traces for account in trace.accounts for note in account.notes)
+    if has_key(notes, Key.ONLY_LOG_RECORDS):
         from tracekit.inputs.find.rotation import JoinedPath
 
         file = file.by_log_record() if isinstance(file, JoinedPath) else file

@@ -6,17 +6,17 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
+from tracekit.base.statements import Key, has_key
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.reversed_text import ReversedText
 from tracekit.order.precedence.reordering import (
-    NEWEST_FIRST,
     OLDEST_FIRST,
     guess_backwards,
     guess_forwards,
     offer_sorted,
     with_statement,
 )
-from tracekit.trace.provenance.guesses import Alternative, guesses_among
+from tracekit.trace.provenance.guesses import Alternative
 from tracekit.trace.trace import Trace
 
 Read = Callable[[Path], list[Trace]]
@@ -27,7 +27,7 @@ def read_reversed(text: ReversedText, read: Read) -> list[Trace]:
     if text.is_certain:
         return _read_backwards(text, read)
     traces = read(text.file)
-    if any(guess.chosen == NEWEST_FIRST for one in traces for guess in guesses_among(one.inferred)):
+    if any(has_key(trace.inferred, Key.NEWEST_FIRST) for trace in traces):
         return _read_backwards(text, read)
     return [
         _doubt_direction(trace, text, partial(_read_run, read, number, trace, text.oldest_first))

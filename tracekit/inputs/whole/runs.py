@@ -16,13 +16,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tracekit.base.statements import facts_of
-from tracekit.errors import ErrorKind, TracekitError
+from tracekit.errors import ErrorKind, ErrorTrait, TracekitError
 from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing, find_files
 from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.recognize.binaries import is_data_file
 from tracekit.inputs.recognize.choice import Choice, find_function, has_lines
 from tracekit.inputs.recognize.detection import late_start
@@ -34,7 +33,7 @@ from tracekit.inputs.whole.one_file import Reader, read_file
 from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.trace.files.output import same_file
 from tracekit.trace.origins.runner_tests import marked_test
-from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED
+from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, note_skipped
 from tracekit.trace.provenance.fingerprints import take_fingerprint
 from tracekit.trace.trace import Trace
 
@@ -193,7 +192,7 @@ def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], file
         return run
     folders = {Path(file).parent for file in own}
     beside = [path for path in skipped if not folders.isdisjoint(Path(path).parents)]
-    notes = tuple(f"skipped {path}: {skipped[path]}" for path in beside)
+    notes = tuple(note_skipped(path, skipped[path]) for path in beside)
     paths = tuple(files.paths[path] for path in (*own, *beside) if path in files.paths)
     fingerprints = tuple(filter(None, map(take_fingerprint, paths)))
     return replace(run, notes=notes or run.notes, files=paths, fingerprints=fingerprints)
@@ -370,7 +369,7 @@ def _server_logs(
     misfits = {}
     for path, error in failed.items() if histories else ():
         is_misfit = error.code in MISFITS or error.kind is ErrorKind.UNKNOWN_FORMAT
-        if not is_misfit or error.summary == SKIPPED:
+        if not is_misfit or ErrorTrait.SERVER_LOG in error.traits:
             continue
         # A file that is skipped anyway gains only a better note, so it must be quick to tell.
         if path not in skipped or re.search(REPLICATING.encode(), head_of(files.paths[path])):
@@ -388,7 +387,7 @@ def _may_skip(
 ) -> bool:
     if error.kind is ErrorKind.ALL_IGNORED:
         return beside_others
-    if error.summary == UNREAD_LOG_RECORDS and beside_others:
+    if ErrorTrait.OTLP_LOG_RECORDS in error.traits and beside_others:
         return True
     if join or path in files.named:  # the user said that it belongs to the run
         return False

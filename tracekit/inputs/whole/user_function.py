@@ -182,7 +182,7 @@ def _read_verbs(
         mapping = describe_records(list(files.values()))
         return {file: records.read(mapping) for file, records in files.items()}
     except TracekitError as error:
-        if error.help and "template" in error.help:
+        if error.code in ("TK211", "TK213"):  # Their advice is about templates.
             error.help = (
                 "correct what the function yields; tracekit explain lines lists the fields of each "
                 "verb"

@@ -39,7 +39,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by, unique
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Statement, worded
 from tracekit.order.precedence.evidence import Codes, Evidence, Trust, find_seams, measure_precision
 from tracekit.order.precedence.reordering import (
     BY_LINES,
@@ -63,6 +63,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
 from tracekit.trace.join import has_line_order, without_line_order
 from tracekit.trace.provenance.guesses import (
+    IS_WRONG,
     READ_WHOLE,
     SETTLED,
     VIOLATION,
@@ -439,11 +440,13 @@ def _keep_apart(trace: Trace, why: str, times: Evidence | None = None) -> Trace:
     """Leaves logs that seem pasted together unordered, and offers the orders that may hold."""
     evidence = f"the only sign of that is that {why}"
     as_written = partial(by_lines, trace)
-    others = [Alternative("they do", evidence, BY_LINES, as_written, reverses=())]
+    in_order = worded("they do", "the lines are in order")
+    others = [Alternative(in_order, evidence, BY_LINES, as_written, reverses=())]
     if times and times.trust is Trust.LIKELY:
         timed = partial(by_times, times)
         sign = f"{times.name} may show it"
-        others.append(Alternative("it does", sign, BY_TIMES, timed, reverses=()))
+        are_right = worded("it does", "those times are right")
+        others.append(Alternative(are_right, sign, BY_TIMES, timed, reverses=()))
     return in_no_order(trace, why, *others)
 
 
@@ -510,7 +513,7 @@ def doubt_order(trace: Trace, gather: Gather) -> list[Guess]:
 
 
 def _doubt_pieces(evidence: str, declare: str) -> Guess:
-    other = Alternative("it is not", str(evidence), READ_WHOLE)
+    other = Alternative(IS_WRONG, str(evidence), READ_WHOLE)
     return guess_order("a log that is read in pieces is in order", declare, other)
 
 

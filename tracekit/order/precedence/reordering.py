@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Int64, inverse_permutation, order_by
-from tracekit.base.statements import Assumed, facts_of
+from tracekit.base.statements import Assumed, Key, facts_of
 from tracekit.order.precedence.evidence import Evidence
 from tracekit.trace.building.assemble import file_order
 from tracekit.trace.columns import Column
@@ -37,9 +37,11 @@ def with_statement(trace: Trace, statement: str) -> Trace:
     return replace(trace, inferred=(*trace.inferred, statement))
 
 
-def guess_order(chosen: str, declare: str, *others: Alternative, why: str = "assumed") -> Guess:
+def guess_order(
+    chosen: str, declare: str, *others: Alternative, why: str = "assumed", key: str = ""
+) -> Guess:
     """Returns a guess that changes or questions the order in which a log was read."""
-    return Guess(Assumed.READER, chosen, why, declare, others, **{SETTLED: True})
+    return Guess(Assumed.READER, chosen, why, declare, others, key=key, **{SETTLED: True})
 
 
 def guess_forwards(doubt: str, backwards: Callable[[], Trace]) -> Guess:
@@ -53,7 +55,7 @@ def guess_backwards(why: str, as_written: Callable[[], Trace], *others: Alternat
     forward = Alternative(
         "the clock ran backwards", why, BY_LINES, as_written, reverses=(), fields=()
     )
-    return guess_order(NEWEST_FIRST, BY_TIMES, *others, forward, why=why)
+    return guess_order(NEWEST_FIRST, BY_TIMES, *others, forward, why=why, key=Key.NEWEST_FIRST)
 
 
 def offer_sorted(place: str, as_sorted: Callable[[], Trace]) -> Alternative:

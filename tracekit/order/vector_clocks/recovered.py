@@ -34,6 +34,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import worded
 from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
@@ -187,7 +188,12 @@ class Recovered:
             )
         if len(self.silent):
             parts.append(f"{len(self.silent):,} events without clocks left unordered")
-        return f"vector clocks ({'; '.join(parts)})"
+
+        # The second part is news only if some recorded receives added nothing.
+        telling = [f"{count(len(self.sources), 'ordering')} between processes"]
+        telling += parts[1 if self.unseen else 2 :]
+        plain = f"vector clocks give the order ({'; '.join(telling)})"
+        return worded(f"vector clocks ({'; '.join(parts)})", plain)
 
 
 def recover(trace: Trace, program: ProgramOrder) -> Recovered:

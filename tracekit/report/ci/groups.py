@@ -25,7 +25,7 @@ from tracekit.analysis.stall import Stall, State
 from tracekit.analysis.summary.model import Part
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.immutable import immutable_value
-from tracekit.base.statements import code_of
+from tracekit.base.statements import code_of, plain_of
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.english.trouble import HANG
 from tracekit.report.ci.outcome import CheckedRun, Status
@@ -234,7 +234,7 @@ def _name_doubt(result: RunResult) -> _Reason:
         check = undecided[0]
         why = check.reasons[0]
         suspected = [one.anomaly for one in check.suspected[:1]]
-        title = f"{check.check}: {why}"
+        title = f"{check.check}: {plain_of(why)}"
         if suspected:
             title = f"a suspected violation of {check.check}"
         return _Reason(Status.UNKNOWN, title, (check.check, code_of(why), *suspected))

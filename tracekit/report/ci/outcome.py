@@ -23,7 +23,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
 from tracekit.base.immutable import immutable_value
 from tracekit.base.locations import parse_place
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Statement, Why, with_its_step
 from tracekit.base.words import clean, count
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.paths import relative
@@ -267,7 +267,7 @@ class CheckedRun:
 
         case = replace(case, text=explain(check, self.result))
         if check.verdict is Verdict.UNKNOWN:
-            why = "; ".join(check.reasons) or "nothing could be examined"
+            why = "; ".join(map(with_its_step, check.reasons)) or "nothing could be examined"
             return replace(case, summary=shorten(clean(f"Unknown: {why}"), 500))
         events = check.violations[0].events if check.violations else ()
         if check.violations:

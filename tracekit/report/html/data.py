@@ -21,6 +21,7 @@ from tracekit.analysis.causes import FAMILIES, with_server_events
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.summary.model import Part
 from tracekit.base import shell
+from tracekit.base.statements import plain_of
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
@@ -62,7 +63,6 @@ from tracekit.report.html.stall import StallArticle
 from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
-from tracekit.report.plain_words import reword
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.origins.runner_tests import name_with_verdict
 from tracekit.trace.provenance.guesses import guesses_among
@@ -399,7 +399,7 @@ class Report:
     def read(self) -> list[str]:
         """What became of the input, worded as in the terminal."""
         lines = describe_accounts(self.summary.accounts, verbose=True)
-        return [*map(reword, lines), *self.result.notes]
+        return [*map(plain_of, lines), *self.result.notes]
 
     @cached_property
     def read_in_short(self) -> list[str]:

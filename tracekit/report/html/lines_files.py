@@ -16,8 +16,10 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Key, key_of
 from tracekit.inputs.lines.files import LogFiles, list_endings, looks_like_log, name_apart
 from tracekit.trace.columns import matching
+from tracekit.trace.provenance.accounts import skipped_files
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import LABEL, MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, Trace
 
@@ -73,10 +75,8 @@ class Sources:
     def __init__(self, trace: Trace, is_private: Bool) -> None:
         self.trace = trace
         self.is_private = is_private
-        self.is_skipped = {
-            path: any(note.startswith(f"skipped {path}: ") for note in trace.notes)
-            for path in trace.files
-        }
+        skipped = skipped_files(trace.notes)
+        self.is_skipped = {path: str(path) in skipped for path in trace.files}
         self._names = name_apart(trace.files)
         self._endings = Counter(ending for path in trace.files for ending in list_endings(path))
         read = [path for path in trace.files if not self.is_skipped[path]]
@@ -162,9 +162,8 @@ def _is_unused_log(trace: Trace, path: Path) -> bool:
 
     A folder may also hold settings, keys and converted traces.
     """
-    from tracekit.inputs.recognize.server_line import SKIPPED
-
-    if ".log" in path.suffixes or f"skipped {path}: {SKIPPED}" in trace.notes:
+    note = skipped_files(trace.notes).get(str(path), "")
+    if ".log" in path.suffixes or key_of(note) == Key.SERVER_LOG:
         return True
     if any(account.source == path.name and account.used for account in trace.accounts):
         return False

@@ -11,6 +11,7 @@ from functools import cache
 from tracekit.analysis.result import RunResult
 from tracekit.base import shell
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Key, key_of
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, IMPLIES, RELATED, implied
 from tracekit.report.headline import BACKGROUND, name_raft, what_holds
@@ -124,6 +125,7 @@ def advise(result: RunResult, unknown: Sequence[Article]) -> Advice | None:
         if unread := sum(account.not_understood for account in accounts):
             reasons.append(f"tracekit did not understand {count(unread, accounts[0].unit)}.")
         if any(account.is_described for account in accounts):
-            reasons += [f"Not checked: {one}" for one in result.not_checked if "(describe " in one]
+            to_describe = (one for one in result.not_checked if key_of(one) == Key.TO_DESCRIBE)
+            reasons += [f"Not checked: {one}" for one in to_describe]
         steps.append(LIST_FIELDS)
     return Advice(tuple(reasons), tuple(unknown[1:]), tuple(dict.fromkeys(steps)))

@@ -21,18 +21,18 @@ import jinja2
 from markupsafe import Markup
 
 from tracekit.analysis.result import RunResult
-from tracekit.base.statements import facts_of
+from tracekit.base.statements import facts_of, plain_of
 from tracekit.base.words import as_sentence, count, duration
 from tracekit.execution import Execution
 from tracekit.inputs.find.paths import relative
+from tracekit.report.assumptions import reword_alone
 from tracekit.report.html.cached import CompiledTemplates, compress_script
 from tracekit.report.html.data import SIZE, Report
 from tracekit.report.html.lines_privacy import validate_choice
 from tracekit.report.html.packing import visible
 from tracekit.report.html.scripts import PLOTLY, SCRIPT, STYLE, page_script, page_style, static
 from tracekit.report.measurements import extent
-from tracekit.report.next_steps import next_steps
-from tracekit.report.plain_words import reword_alone
+from tracekit.report.next_steps import next_steps, own_steps
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import require_replaceable, unwritable, write_whole
@@ -255,11 +255,15 @@ def _format_fact(value: Any, name: str = "") -> str:
 
 def _without_finding(reason: str) -> str:
     """A reason without the suspected violation it quotes, which the article's heading shows."""
-    return str(facts_of(reason).get("caveat", reason))
+    return str(facts_of(reason).get("caveat", plain_of(reason)))
 
 
 def _what_to_try(check: CheckResult) -> Sequence[str]:
-    return next_steps([check]) if check.verdict is Verdict.UNKNOWN else check.tried
+    return (
+        next_steps([check])
+        if check.verdict is Verdict.UNKNOWN
+        else [*own_steps(check.reasons), *check.tried]
+    )
 
 
 def _heading(name: str) -> str:

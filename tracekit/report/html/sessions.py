@@ -15,9 +15,9 @@ import numpy as np
 
 from tracekit.analysis.whole import analyze, without_digests
 from tracekit.base.arrays import Int64, order_by
-from tracekit.base.statements import Link, code_of
+from tracekit.base.statements import Link, code_of, facts_of
 from tracekit.base.words import shorten_within
-from tracekit.checks.consistency.history import BEFORE, BEFORE_REVERSED, READS_FROM, History
+from tracekit.checks.consistency.history import BEFORE, READS_FROM, History
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.explain.why.sessions import SessionCertificate
@@ -60,9 +60,8 @@ def draw_sessions(
     ties = [(write, read, READS_FROM) for read, write in sources.items() if write in shown]
     for edge in anomaly.edges if anomaly else ():
         if code_of(edge.reason) is Link.REAL_TIME:
-            ends = (
-                (edge.end, edge.start) if edge.reason == BEFORE_REVERSED else (edge.start, edge.end)
-            )
+            is_reversed = facts_of(edge.reason).get("is_reversed")
+            ends = (edge.end, edge.start) if is_reversed else (edge.start, edge.end)
             ties.append((witness[ends[0]], witness[ends[1]], BEFORE))
     return {
         "picture": "sessions",

@@ -13,20 +13,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from itertools import filterfalse
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by, unique
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Key, Statement, has_key, without_key
 from tracekit.base.words import listed, shorten
-from tracekit.trace.building.vectors import (
-    COMPONENTS,
-    UNNAMED,
-    as_matrix,
-    describes_components,
-    require_room,
-)
+from tracekit.trace.building.vectors import UNNAMED, as_matrix, require_room
 from tracekit.trace.columns import ListColumn
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
@@ -144,12 +137,12 @@ def agree(trace: Trace, clocks: ListColumn, names: Sequence[str]) -> bool:
 def describe_components(names: Sequence[str]) -> Statement:
     """Says how the components have been named."""
     text = f"the components of vectors are {shorten(listed(names))}"
-    return Statement(Assumed.READER, text, about=COMPONENTS)
+    return Statement(Assumed.READER, text, key=Key.COMPONENTS)
 
 
 def share_names(logs: Sequence[Trace]) -> list[Trace]:
     """Lets the logs of a run, each of which shows only some components, name each other's."""
-    inferring = [log for log in logs if any(map(describes_components, log.inferred))]
+    inferring = [log for log in logs if has_key(log.inferred, Key.COMPONENTS)]
     owners: dict[int, str] = {}
     for log in inferring:
         for position, name in enumerate(log.processes[: log.components]):
@@ -161,7 +154,7 @@ def share_names(logs: Sequence[Trace]) -> list[Trace]:
     def rename(log: Trace) -> Trace:
         new = {UNNAMED.format(k): name for k, name in owners.items() if name not in log.processes}
         coverage = {name: one for name, one in log.run.coverage.items() if name not in new}
-        inferred = (*filterfalse(describes_components, log.inferred), describe_components(names))
+        inferred = (*without_key(log.inferred, Key.COMPONENTS), describe_components(names))
         processes = tuple(new.get(name, name) for name in log.processes)
         run = replace(log.run, coverage=coverage)
         return replace(log, processes=processes, run=run, inferred=inferred)

@@ -13,7 +13,6 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.base.exact_json import EXACT
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import ShortageError, can_allocate, too_large
-from tracekit.base.statements import facts_of
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
@@ -37,11 +36,6 @@ MIN_CHECKED = 32 << 20
 def field_name(column: str) -> str:
     """Returns the field that a column belongs to, such as ``vclock`` for ``vclock.n1``."""
     return next((name for name in VECTORS if column.startswith(f"{name}.")), column)
-
-
-def describes_components(statement: str) -> bool:
-    """Whether a statement says how the clocks have named their components."""
-    return facts_of(statement).get("about") == COMPONENTS
 
 
 def require_room(size: int, clocks: int, processes: int, at: str | None) -> None:

@@ -16,7 +16,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, difference, isin, order_by, unique
-from tracekit.base.statements import Assumed, facts_of
+from tracekit.base.statements import Assumed, Key, has_key, key_of
 from tracekit.base.words import count
 from tracekit.trace.building.assemble import advances, file_order
 from tracekit.trace.building.vectors import own_components
@@ -82,10 +82,7 @@ def _without_repetitions(trace: Trace) -> Trace:
 
 def declare_repeats(trace: Trace, repeats: str) -> Trace:
     """Settles the guess about equal lines as the user says: ``keep`` or ``drop``."""
-    guess = next(
-        (guess for guess in guesses_among(trace.inferred) if guess.facts.get("about") == "repeats"),
-        None,
-    )
+    guess = next((one for one in guesses_among(trace.inferred) if key_of(one) == Key.REPEATS), None)
     if guess is None:
         return trace
     if repeats == "drop":  # A log that is read in pieces cannot be read again, so its doubt stays.
@@ -114,7 +111,8 @@ def guess_separate_events(evidence: str, reread: Callable[[], Trace] | None = No
         "assumed",
         "--repeats keep",
         [once],
-        about="repeats",
+        key=Key.REPEATS,
+        obvious=True,
     )
 
 
@@ -136,9 +134,7 @@ def _recorded_place(trace: Trace) -> Int64 | None:
 
 def _counts_lines(trace: Trace) -> bool:
     """Whether the reader made up `index` from the order of the lines."""
-    return trace.run.repeats == "unknown" or any(
-        facts_of(phrase).get("about") == "index" for phrase in trace.inferred
-    )
+    return trace.run.repeats == "unknown" or has_key(trace.inferred, Key.LINE_ORDER)
 
 
 def _sharing(trace: Trace, place: Int64) -> Pairs:

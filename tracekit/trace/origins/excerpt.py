@@ -66,7 +66,6 @@ class Mark:
         return Statement(
             Assumed.COVERAGE,
             f"this is an excerpt of {run}, and {self.proof}{cause}{needs}",
-            about="excerpt",
         )
 
     def applied(self, trace: Trace) -> Trace:

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Key, without_key
 from tracekit.trace.columns import Column
 from tracekit.trace.origins.runner_tests import (
     RunnerTest,
@@ -22,7 +23,7 @@ from tracekit.trace.origins.runner_tests import (
     marked_test,
     parse_test,
 )
-from tracekit.trace.provenance.guesses import SHARED_SERVERS, guesses_among, in_every_reading
+from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.provenance.marks import ONE_OF_SEVERAL, SEVERAL_TESTS
 from tracekit.trace.run import Run
 from tracekit.trace.trace import RUN_SEQ, WEIGHT, Trace
@@ -156,6 +157,5 @@ def split_into_tests(trace: Trace) -> list[Trace]:
 def as_one_test(trace: Trace) -> Trace:
     """Returns a run whose tests are known to share their servers."""
     run = trace.run.without_marks(SEVERAL_TESTS)
-    settled = [guess for guess in guesses_among(trace.inferred) if guess.chosen == SHARED_SERVERS]
-    inferred = tuple(phrase for phrase in trace.inferred if phrase not in settled)
+    inferred = without_key(trace.inferred, Key.SHARED_SERVERS)
     return replace(trace, run=run, inferred=inferred, link_anew=None)

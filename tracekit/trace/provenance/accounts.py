@@ -9,15 +9,12 @@ from itertools import pairwise
 from typing import Any
 
 from tracekit.base.immutable import immutable_value
-from tracekit.base.statements import facts_of
+from tracekit.base.statements import Assumed, Key, Statement, facts_of, key_of, without_key
+from tracekit.trace.provenance.stored_sentences import load_note
 
 # The reader in the account of a log that was read with a draft, and of one that nothing could read.
 DRAFTED = "drafted"
 UNREAD = "an unknown format"
-NO_CHECK_READS = "no check reads "
-"""Begins the note on the marked values that only a monitor can read."""
-LEFT_OUT = "converting left out "
-"""Begins the note on whole logs that a converted file lacks. Files store it, so it never changes."""
 NEAR = "the line nearly matches a template"
 NOT_DECODED = "the line cannot be decoded; convert the log to UTF-8"
 GLUED = "templates match two parts of the line"
@@ -211,10 +208,20 @@ def has_other_lines(accounts: Iterable[Account]) -> bool:
     )
 
 
+def note_skipped(path: str, why: str) -> Statement:
+    """Returns a trace's note on a file beside its logs that was not read."""
+    return Statement(Assumed.READER, f"skipped {path}: {why}", path=path, **facts_of(why))
+
+
+def skipped_files(notes: Iterable[str]) -> dict[str, str]:
+    """Returns those notes by their paths."""
+    return {facts_of(note)["path"]: note for note in notes if "path" in facts_of(note)}
+
+
 def note_on_left_out_logs(accounts: Iterable[Account]) -> str:
     """Returns the note that whole logs were skipped when a run was converted, if there is one."""
     notes = (note for account in accounts for note in account.notes)
-    return next((note for note in notes if note.startswith(LEFT_OUT)), "")
+    return next((note for note in notes if key_of(note) == Key.LOGS_LEFT_OUT), "")
 
 
 def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
@@ -247,8 +254,7 @@ def about_whole_run(statements: Iterable[str], accounts: Sequence[Account]) -> t
 
 def without_unread_fields(account: Account) -> Account:
     """Drops the note that no check reads some fields, for a run whose monitors may read any."""
-    notes = tuple(note for note in account.notes if not note.startswith(NO_CHECK_READS))
-    return replace(account, notes=notes)
+    return replace(account, notes=without_key(account.notes, Key.UNREAD_FIELDS))
 
 
 def joint_accounts(accounts: Sequence[Account]) -> tuple[Account, ...]:
@@ -297,7 +303,7 @@ def accounts_from_json(entries: Any) -> tuple[Account, ...]:
                 used=int(entry["used"]),
                 ignored=int(entry["ignored"]),
                 shapes=tuple(map(_shape_from_json, entry["shapes"])),
-                notes=tuple(map(str, entry["notes"])),
+                notes=tuple(load_note(str(note)) for note in entry["notes"]),
                 templates=tuple(map(_use_from_json, entry.get("templates", ()))),
                 is_converted=True,
             )

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, ClassVar, Protocol, Self
 
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Code, Statement
+from tracekit.base.statements import Assumed, Code, Key, Statement, worded
 
 ANY_FIELD = "*"
 """In place of a field's name: it could be any field, so it concerns every check."""
@@ -27,6 +27,8 @@ run compare."""
 DRAFT = "draft"
 """The fact of a drafted guess that holds its mapping. It is not plain data, so it is not stored."""
 READ_WHOLE = "analyze the log without --max-memory or --follow"
+IN_LINE_ORDER = "events happened in the order of their lines"
+IS_WRONG = worded("it is not", "that is wrong")
 SHARED_SERVERS = "the tests share their servers"
 SEPARATE_TESTS = "--separate-tests"
 ONE_AT_A_TIME = "run one test at a time, or save each test's output in a separate file"
@@ -168,7 +170,9 @@ def guess_shared_servers(evidence: str, separate: str = SEPARATE_TESTS) -> Guess
     separate: the step that checks each test by itself.
     """
     other = Alternative("each test has its own", evidence, separate, reverses=(VIOLATION,))
-    return Guess(Assumed.READER, SHARED_SERVERS, "assumed", "--join", [other])
+    return Guess(
+        Assumed.READER, SHARED_SERVERS, "assumed", "--join", [other], key=Key.SHARED_SERVERS
+    )
 
 
 def guesses_among(statements: Iterable[str]) -> list[Guess]:

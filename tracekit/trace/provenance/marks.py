@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from tracekit.base.statements import Statement, Why
+
 AVAILABILITY = "availability"
 COUNTS_FROM_ZERO = "tracekit.raft_counts_from_zero"
 DESCRIBED = "tracekit.described"
@@ -23,6 +25,11 @@ SAMPLED = "sampled"
 SEVERAL_TESTS = "tracekit.tests"
 TEST = "tracekit.test"
 UNLINKED = "tracekit.unlinked"
+
+
+def left_out_at(line: int) -> Statement:
+    """The value of `SAMPLED` for a history that has an ellipsis in place of some operations."""
+    return Statement(Why.EVENTS_MISSING, f"operations are left out at line {line}", line=line)
 
 
 class Marks(NamedTuple):

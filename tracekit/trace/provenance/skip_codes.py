@@ -13,6 +13,8 @@ from fnmatch import fnmatchcase
 
 from tracekit.base.statements import OTHER
 
+UNLISTED_VALUE = "a value of * is not listed in `values`"
+
 
 class Skipped(StrEnum):
     """Why a row or a field was skipped. The values appear in the JSON result and never change."""
@@ -93,7 +95,7 @@ REASONS: Mapping[Skipped, tuple[str, ...]] = {
         "a Raft line that was not understood",
         "a line about leadership that is damaged or has an unknown form",
         "a part of the request at this byte has an unknown type",
-        "a value of * is not listed in `values`",
+        UNLISTED_VALUE,
         "not an operation of the kafka workload",
         "the line looks like events that come later in the log",
         "the message is cut off or has an unknown form",

@@ -61,7 +61,12 @@ MAX_BYTES = 4 << 30
 BLOCK = 1 << 16
 """The number of operations whose recorded past is looked up at a time."""
 
-SESSIONS = Statement(Assumed.ORDER, "causality: session order and reads-from")
+SESSIONS = Statement(
+    Assumed.ORDER,
+    "causality: session order and reads-from",
+    plain="causality follows each client's order and reads",
+    obvious=True,
+)
 
 # Whose reads-from edges count, if not those of a single chain.
 ALL = causal.ALL

@@ -17,6 +17,7 @@ from tracekit.checks.consistency.convergence.final_reads import (
     SET_CALLS,
     SETTLE,
     FinalReads,
+    assume_quiescence,
     count_replicas,
     final_reads,
     measure_wait,
@@ -229,7 +230,7 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
     rests_on = [history.choice.text] if history.choice else []
     rests_on += [real_time.text, _replica_assumption(execution)]
     if not reasons:
-        rests_on.append(_quiescence_assumption(settle))
+        rests_on.append(assume_quiescence(settle, "read"))
     if not history.sessions.unclear_keys.all():  # Only registers are compared with their start.
         rests_on += [
             guess.with_alternatives(()) if violated else guess for guess in history.assumes
@@ -264,9 +265,13 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
 def _why_not_quiescent(
     history: SessionHistory, final: FinalReads, disagreeing: list[int]
 ) -> Statement:
-    undeclared = f"the run is not marked quiescent, and no bounds.{SETTLE} is declared"
+    undeclared = Statement(
+        Why.NOT_SETTLED,
+        f"the run is not marked quiescent, and no bounds.{SETTLE} is declared",
+        plain="nothing says how long the replicas may take to agree",
+    )
     if not disagreeing:
-        return Statement(Why.NOT_SETTLED, undeclared)
+        return undeclared
 
     from tracekit.checks.consistency.convergence.disagreement import list_values
 
@@ -286,7 +291,7 @@ def _why_not_quiescent(
         f"the last reads of {count(len(disagreeing), 'key')} differ so far: {waited}after the "
         f"last write to {history.key_name(key)}, they return {values}"
     )
-    return Statement(Why.NOT_SETTLED, f"{undeclared}; {seen}")
+    return undeclared.reworded(f"{undeclared}; {seen}")
 
 
 def _why_unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
@@ -378,19 +383,12 @@ def _why_only_disturbed(history: SessionHistory, has_lost_a_replica: Bool) -> li
     return [Statement(Why.NOT_SETTLED, why)]
 
 
-def _quiescence_assumption(settle: int | None) -> Statement:
-    if settle is None:
-        return Statement(
-            Assumed.FAULTS, "quiescence: the system was idle at each replica's last read (declared)"
-        )
-    text = f"quiescence: replicas agree within {duration(settle)} of the last write (declared)"
-    return Statement(Assumed.FAULTS, text)
-
-
 def _replica_assumption(execution: Execution) -> Statement:
     if (column := name_servers(execution.trace)) in execution.trace:
-        return Statement(Assumed.SESSIONS, f"replicas: as recorded ({column})")
-    return Statement(Assumed.SESSIONS, "each client is assumed to use its own replica")
+        return Statement(Assumed.SESSIONS, f"replicas: as recorded ({column})", obvious=True)
+    return Statement(
+        Assumed.SESSIONS, "each client is assumed to use its own replica", routine=True
+    )
 
 
 def _counts(final: FinalReads, disagreeing: list[int]) -> dict[str, Any]:

@@ -9,7 +9,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int32, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import duration
 from tracekit.checks.consistency.session_history import SessionHistory
 from tracekit.execution import Execution
@@ -392,3 +392,12 @@ def measure_wait(execution: Execution, settle_ns: int) -> int:
     times = clock.array[clock.filled & client_rows(execution.trace)]
     resolution = measure_precision(times) if (times % MINUTE_NS).any() else MINUTE_NS
     return wait + -wait % resolution
+
+
+def assume_quiescence(settle: int | None, last: str) -> Statement:
+    """Says when the replicas must agree. last: what shows a replica's value, a read or a state."""
+    if settle is None:
+        plain = f"the system was idle at each replica's last {last} (declared)"
+    else:
+        plain = f"replicas agree within {duration(settle)} of the last write (declared)"
+    return Statement(Assumed.FAULTS, f"quiescence: {plain}", plain=plain, routine=settle is None)

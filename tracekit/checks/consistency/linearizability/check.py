@@ -53,10 +53,7 @@ from tracekit.checks.consistency.history import (
 from tracekit.checks.consistency.linearizability import readings, skewed
 from tracekit.checks.consistency.linearizability.picture import operations_around
 from tracekit.checks.consistency.linearizability.readings import Judgement
-from tracekit.checks.consistency.missing_starts import (
-    BY_CLIENT_ORDER,
-    judge_with_any_starts,
-)
+from tracekit.checks.consistency.missing_starts import BY_CLIENT_ORDER, judge_with_any_starts
 from tracekit.checks.consistency.subhistories import Subhistories, of_keys, split_by_key
 from tracekit.execution import Budget, Execution, Interrupted, Options
 from tracekit.history.models import ANY, has_known_call, why_none
@@ -324,7 +321,9 @@ def _describe_real_time(history: History) -> Statement:
     if not real_time.overridden:
         return real_time.text
     skew = duration(history.skew or 0)
-    return real_time.text.reworded(f"{real_time.text}, checked with a skew of {skew}")
+    return real_time.text.reworded(
+        f"{real_time.text}, checked with a skew of {skew}", routine=False
+    )
 
 
 def _why_nothing_checked(history: History) -> str:

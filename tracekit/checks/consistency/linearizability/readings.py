@@ -122,7 +122,7 @@ def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
             name = choice.model.name
             why = f"the results from {subhistories.listed(excused)} fit a {weaker} but not a {name}"
             step = f"choose one: --model {name} if their order matters; --model {weaker} if not"
-            reason = Statement(Why.AMBIGUOUS, f"{why}; {step}")
+            reason = Statement(Why.AMBIGUOUS, why).with_step(step)
             result = replace(result, reasons=(*result.reasons, reason))
     return result
 

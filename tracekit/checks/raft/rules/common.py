@@ -138,7 +138,7 @@ def without_commands(commands: Int64, *names: str) -> tuple[Statement, ...]:
     else:
         what = f"the commands of {count(without, 'entry')}"
     sentence = f"terms agree, but {what} are not recorded ({', '.join(names)})"
-    return (Statement(Why.FIELD_MISSING, sentence),) if without else ()
+    return (Statement(Why.FIELD_MISSING, sentence, lacks=names[0]),) if without else ()
 
 
 def without_terms(raft: Raft, writes: Writes) -> tuple[Statement, ...]:
@@ -147,7 +147,7 @@ def without_terms(raft: Raft, writes: Writes) -> tuple[Statement, ...]:
     if not raft.sections.any(unknown.at):
         return ()
     sentence = (
-        f"the term of {count(len(unknown), 'stored entry')} is not known "
-        f"(first: {raft.place(int(unknown.at[0]))}); give it as `entry_term`"
+        f"the term of {count(len(unknown), 'stored entry')} is not known (first: "
+        f"{raft.place(int(unknown.at[0]))})"
     )
-    return (Statement(Why.FIELD_MISSING, sentence),)
+    return (Statement(Why.FIELD_MISSING, sentence).with_step("give it as `entry_term`"),)

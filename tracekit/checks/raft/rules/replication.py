@@ -8,7 +8,7 @@ from functools import partial
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Key, Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.raft.early_applications import find_early_applications
 from tracekit.checks.raft.logs import SHORT, Changes, Commits, Entries
@@ -325,9 +325,8 @@ def commit_index_monotonic(raft: Raft) -> Finding:
     advice = "record raft.init or raft.restart at every start"
     if raft.logging.has_templates:
         advice = "describe such lines with `restart`"
-    why = Statement(
-        Why.EVENTS_MISSING, f"the commit index fell, but the process may have restarted ({advice})"
-    )
+    sentence = "the commit index fell, but the process may have restarted"
+    why = Statement(Why.EVENTS_MISSING, sentence).with_step(advice, in_brackets=True)
     return every(decreases, answers, describe, why, certain=still_leads, examined=examined)
 
 
@@ -420,11 +419,15 @@ def _doubt_commits_beyond_logs(raft: Raft) -> tuple[Statement, ...]:
     last = raft.logs.last_index[at]
     end = f"ended at entry {raft.shown(last)}" if last else "was empty"
     sentence = (
-        f"{raft.name(at)} committed up to entry {raft.shown(raft.commit[at])} ({raft.place(at)}), "
-        f"but its log {end}, and it is never seen to store the rest. Log every entry that it "
-        "stores; if you do, check that it limits its commit index to its own log."
+        f"{raft.name(at)} committed up to entry {raft.shown(raft.commit[at])} "
+        f"({raft.place(at)}), but its log {end}, and it is never seen to store the rest."
     )
-    return (Statement(Why.AMBIGUOUS, sentence),)
+    return (
+        Statement(Why.AMBIGUOUS, sentence).with_step(
+            "log every entry that it stores; if you do, check that it limits its commit index to "
+            "its own log"
+        ),
+    )
 
 
 def _describe_loss(raft: Raft, at: int, index: int, commit: int) -> Violation:
@@ -477,8 +480,9 @@ def _judge_commits(raft: Raft) -> Finding:
         answers = raft.unless_deferred(commits.at, _judge_by_states(raft, stored))
         why = Statement(
             Why.ORDER_UNKNOWN,
-            "too few servers show the entry before its commit (record each state before the "
-            "response leaves, or record the messages)",
+            "too few servers show the entry before its commit",
+        ).with_step(
+            "record each state before the response leaves, or record the messages", in_brackets=True
         )
         rests_on = (*raft.voters.rests_on, ENTRIES_ACKNOWLEDGED)
         method = "entries that the servers' states show"
@@ -496,7 +500,9 @@ def _judge_described_commits(raft: Raft) -> Finding:
     commits = raft.logs.commits
     described = raft.described
     if described.clock is None:
-        why = Statement(Why.ORDER_UNKNOWN, "the logs have no times that order their lines")
+        why = Statement(
+            Why.ORDER_UNKNOWN, "the logs have no times that order their lines", key=Key.NO_TIMES
+        )
         return Finding(0, reasons=(why,))
     past = PastByValue(raft, described.clock)
     stored = _find_replicas(raft, past)

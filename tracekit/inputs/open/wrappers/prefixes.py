@@ -14,6 +14,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Key, Statement
 from tracekit.inputs.open.escape_codes import has_escapes
 from tracekit.inputs.open.text import HEAD, head_of
 
@@ -43,8 +44,10 @@ RUNNER = r"=== RUN |--- FAIL: |FAIL\t|=+ (?:test session starts|FAILURES) =|Ran 
 OTLP_JSON = rb'\{\s*"resource_?(?i:logs|spans|metrics|profiles)"'
 OTLP_PROTOBUF = rb"(?s)(?:[\x00-\x09]...)?\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12]"
 """These match the start of one of OpenTelemetry's export requests."""
-ONLY_LOG_RECORDS = (
-    "only OpenTelemetry's log records are read, and numbered in the order of their times"
+ONLY_LOG_RECORDS = Statement(
+    Assumed.READER,
+    "only OpenTelemetry's log records are read, and numbered in the order of their times",
+    key=Key.ONLY_LOG_RECORDS,
 )
 UNREAD_LOG_RECORDS = "OpenTelemetry log records are checked only with --line or --per"
 
@@ -297,11 +300,6 @@ def has_log_records(path: Path) -> bool:
     if is_otlp_json(head):
         return occurs_in(path, re.compile(rb'"log(?:R|_r)ecords"\s*:'))
     return any(batch.records for batch in read_protobuf(path))
-
-
-def numbers_log_records(notes: Sequence[str]) -> bool:
-    """Whether the notes of an account say that its lines are such records."""
-    return any(note.startswith(ONLY_LOG_RECORDS) for note in notes)
 
 
 def is_pasted(data: bytes) -> bool:

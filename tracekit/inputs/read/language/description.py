@@ -132,6 +132,12 @@ class Description:
         }
         return {**defaults, **clause.settings}
 
+    def spell_renaming(self, old: str, new: str) -> str:
+        """Says what to type so that a placeholder or a field gets another name."""
+        if any(f"{{{old}}}" in str(line) for line in self.lines):
+            return f"replace {{{old}}} with {{{new}}}"
+        return f"rename `{old}` to `{new}`"
+
     def lacking_fields(self, line: Line, clause: Clause) -> list[str]:
         """Returns the fields that a verb takes, but is not given."""
         given = self.fields_of(line, clause)

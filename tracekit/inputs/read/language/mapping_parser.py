@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from tracekit.base.line_options import OPTION
 from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.base.spelling import near_miss
+from tracekit.base.statements import worded
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.times.dates import parse_zone
 from tracekit.inputs.read.language.layout_parser import parse_layout
@@ -22,6 +23,7 @@ from tracekit.inputs.read.language.mapping import (
     MARK,
     RECOVERY,
     RETRY,
+    UNSAVED,
     Layout,
     MappingFile,
     OtherReading,
@@ -36,6 +38,7 @@ from tracekit.inputs.read.language.message_templates import Template
 from tracekit.inputs.read.language.source_parser import parse_sources, selects_rows
 from tracekit.trace.origins.subjects import CALLS, CORE_SUBJECTS, NEEDLESS_FOR
 from tracekit.trace.provenance.guesses import ANY_FIELD
+from tracekit.trace.provenance.stored_sentences import without_edits
 from tracekit.trace.run import DEFAULTS, IN_TURN, Run, about_subjects
 from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.vocabulary.span import SPAN_ID
@@ -436,6 +439,8 @@ def _pop_questions(
                 ]
             else:
                 question = f"{title_of(file.path)} ({sort}.{target}): {entry}"
+                if file.path == UNSAVED:
+                    question = worded(question, without_edits(str(entry)))
                 if (sort, target) == ("unsure", "process") and _has_only_responses(table):
                     question = about_subjects(question, (CALLS, IN_TURN))
                 elif (sort, target) == ("unsure", "duration") and _has_only_responses(table):

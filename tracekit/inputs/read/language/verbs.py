@@ -7,6 +7,7 @@ from functools import cache
 
 from tracekit.base import shell
 from tracekit.base.spelling import MIN_LETTERS
+from tracekit.base.statements import Key, Statement, Why
 from tracekit.errors import nearest
 from tracekit.history.models import MODELS
 from tracekit.vocabulary import find_vocabulary, verbs, vocabularies
@@ -90,7 +91,8 @@ def describe_other_rules(claims: Collection[str], checks: Collection[str]) -> It
         if check.partition(".")[0] in related and check not in covered:
             verbs_needed = filter(None, (need.removesuffix("?") for need in needs))
             words = (need.partition("|")[0].replace(" ", "` with `") for need in verbs_needed)
-            yield f"{check} (describe `{'` and `'.join(words)}`)"
+            sentence = f"{check} (describe `{'` and `'.join(words)}`)"
+            yield Statement(Why.EVENTS_MISSING, sentence, key=Key.TO_DESCRIBE)
     for family in sorted(families):
         if any(check.startswith(f"{family}.") and check not in evidence for check in checks):
             page = shell.command("explain", family)

@@ -10,9 +10,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Statement, worded
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.language.mapping import MappingFile, OtherReading, Source
+from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile, OtherReading, Source
+from tracekit.inputs.read.mappings.choices import describe_choice, describe_source, name_field
 from tracekit.trace.origins.subjects import CORE_SUBJECTS
 from tracekit.trace.provenance.guesses import (
     ANY_FIELD,
@@ -27,6 +28,7 @@ from tracekit.trace.provenance.guesses import (
 from tracekit.trace.trace import Trace
 
 CONFIRM = "delete the line `drafted = true`"
+DESCRIBE_ALL = "describe those lines and all others that matter, as in --line 'TEXT => VERB'"
 
 
 class Guesses:
@@ -54,7 +56,7 @@ class Guesses:
 
         The wording must not depend on the log, so that the logs of a run share one guess.
         """
-        declare = self._advice(f"write {line}")
+        declare = self.advise(f"write {line}")
         self.made.append(
             Guess(
                 Assumed.READER,
@@ -70,7 +72,7 @@ class Guesses:
     def other(self, reading: str, evidence: str, line: str, **changes: Any) -> Alternative:
         """Returns the reading in which some of the mapping's fields are changed as `line` says."""
         reread = partial(self.read, replace(self.mapping, **changes))
-        return Alternative(reading, evidence, self._advice(f"write {line}"), reread)
+        return Alternative(reading, evidence, self.advise(f"write {line}"), reread)
 
     def with_options(self, target: str, /, **options: Any) -> dict[str, Any]:
         """Returns the changes for `other` that give all sources of a target some options."""
@@ -81,38 +83,39 @@ class Guesses:
     def add_choices_of_draft(self) -> None:
         """Records each line of a draft, and each line for which the mapping has another reading."""
         mapping = self.mapping
-        written: dict[str, str] = {}
         sources = list(mapping.sources)
         if mapping.layout.corrections:
             from tracekit.inputs.read.language.corrections import in_own_columns
 
             sources = in_own_columns(mapping)
         calls = sources[len(sources) - len(mapping.operation) :]
+        choices: dict[str, Statement] = {}
         for source in (*calls, *sources):  # Calls matter most.
-            written.setdefault(source.target, _describe(source))
+            choices.setdefault(source.target, describe_source(source))
 
         # `doubt_choices` tests these against the whole run.
         if mapping.drafted and mapping.lines:
-            written["kind"] = "given by the verbs"
+            choices["kind"] = describe_choice("kind", "given by the verbs")
             verbs = [clause.verb for line in mapping.lines for clause in line.clauses]
             if any("lock.name" in verb.fields.values() for verb in verbs):
-                written["lock.name"] = "given by the templates"
+                choices["lock.name"] = describe_choice("lock.name", "given by the templates")
             if any("f" in (*verb.constants, *verb.fields) for verb in verbs):
-                written["f"] = "given by the verbs"
+                choices["f"] = describe_choice("f", "given by the verbs")
 
         for target in dict.fromkeys(
-            [*written, *(other.target for other in mapping.other_readings)]
+            [*choices, *(other.target for other in mapping.other_readings)]
         ):
             others = [
                 other
                 for other in mapping.other_readings
                 if other.target == target and not _is_omission(other)
             ]
-            if others or (mapping.drafted and target in written):
+            if others or (mapping.drafted and target in choices):
                 confirm = f"delete the line `{others[0].key}`" if others else CONFIRM
-                chosen = f"{target} is {written.get(target, 'not mapped')}"
+                chosen = choices.get(target) or describe_choice(target, "not mapped")
                 alternatives = [self._alternative(other) for other in others]
                 facts = {
+                    **chosen.facts,
                     "drafted": target,
                     "unconfirmed": mapping.drafted,
                     DRAFT: mapping if mapping.drafted and not mapping.lines else None,
@@ -123,7 +126,7 @@ class Guesses:
                         Assumed.READER,
                         chosen,
                         "drafted",
-                        self._advice(confirm),
+                        self.advise(confirm),
                         alternatives,
                         **facts,
                     )
@@ -138,13 +141,24 @@ class Guesses:
         """
         for other in filter(_is_omission, self.mapping.other_readings):
             alternative = self._alternative(other)
-            advice = self._advice(
+            advice = self.advise(
                 f"map `{other.target}` in such lines, and then delete the line `{other.key}`"
             )
+            if self.mapping.path == UNSAVED:
+                advice = worded(advice, DESCRIBE_ALL)
             chosen = f"the mapping reads every {other.target} that the log records"
+            plain = f"no line with {name_field(other.target)} was overlooked"
             others = [replace(alternative, declare=advice)]
             self.made.append(
-                Guess(Assumed.READER, chosen, "drafted", advice, others, mapping=self.mapping.title)
+                Guess(
+                    Assumed.READER,
+                    chosen,
+                    "drafted",
+                    advice,
+                    others,
+                    plain=plain,
+                    mapping=self.mapping.title,
+                )
             )
 
     def _add_rivals(self) -> None:
@@ -154,7 +168,7 @@ class Guesses:
             for rival in self.mapping.rivals
         ]
         if others:
-            facts = {"mapping": self.mapping.title, RIVALS: True}
+            facts = {"mapping": self.mapping.title, RIVALS: True, "obvious": True}
             self.made.append(
                 Guess(
                     Assumed.READER,
@@ -162,6 +176,7 @@ class Guesses:
                     "drafted",
                     advice,
                     others,
+                    plain="the log is about what it seems to be",
                     **facts,
                 )
             )
@@ -171,7 +186,7 @@ class Guesses:
         if not other.sources:
             verdict = PASS if other.sort == "unread" else VIOLATION
             field = other.target
-            advice = self._advice(f"correct `{other.target}`, and {delete}")
+            advice = self.advise(f"correct `{other.target}`, and {delete}")
             fields = (field if "." in field or field in CORE_SUBJECTS else ANY_FIELD,)
             return Alternative(
                 other.reading, other.evidence, advice, reverses=(verdict,), fields=fields
@@ -190,7 +205,7 @@ class Guesses:
             return list(other.sources) if source == own[0] else []
 
         changes = self._with_sources(substitute)
-        advice = self._advice(f"set `{other.target}` to the value of `then`, and {delete}")
+        advice = self.advise(f"set `{other.target}` to the value of `then`, and {delete}")
         reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
         return replace(
             self.other(other.reading, other.evidence, "", **changes),
@@ -207,8 +222,11 @@ class Guesses:
             "operation": changed(self.mapping.operation),
         }
 
-    def _advice(self, step: str) -> str:
-        return f"in {self.mapping.title}, {step}"
+    def advise(self, step: str) -> str:
+        """Returns a step that changes the mapping."""
+        title = self.mapping.title
+        file = "the saved guess" if self.mapping.path == UNSAVED else title
+        return worded(f"in {title}, {step}", f"{step} in {file}")
 
 
 def _is_omission(other: OtherReading) -> bool:
@@ -242,11 +260,3 @@ def _as_question(guess: Guess, other: Alternative) -> str:
     """A guess with one step for both readings cannot simply be confirmed."""
     condition = "To settle that" if guess.declare == other.declare else "If that is right"
     return f"{guess.chosen}, but {other.evidence}. {condition}, {guess.declare} and convert again."
-
-
-def _describe(source: Source) -> str:
-    """Says in a few words where a column of the trace comes from."""
-    if source.constant is not None:
-        return f'"{source.constant}"'
-    columns = " and ".join(f"`{column}`" for column in (*source.columns, *source.members))
-    return columns + (f" in {source.unit}" if source.unit in ("ns", "us", "ms", "s") else "")

@@ -11,7 +11,11 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
-from tracekit.checks.consistency.convergence.final_reads import DECLARE_SETTLE, find_writes
+from tracekit.checks.consistency.convergence.final_reads import (
+    DECLARE_SETTLE,
+    assume_quiescence,
+    find_writes,
+)
 from tracekit.checks.consistency.convergence.members import MAX_NAMED, SAY_IF_GONE
 from tracekit.checks.consistency.convergence.printed_values import is_torn
 from tracekit.checks.consistency.convergence.states.divergence import Divergences
@@ -23,8 +27,8 @@ from tracekit.checks.rules.incomplete import Scope
 from tracekit.checks.rules.picture_table import MAX_SIZE, PictureTable
 from tracekit.checks.rules.rule import Finding, judge_finding
 from tracekit.execution import Execution
+from tracekit.order.physical_clocks.sources import ONE_CLOCK
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.trace.provenance.guesses import Guess
 
 SCOPE = Scope("replica", ("replica.digest", "replica.value"))
 
@@ -323,13 +327,8 @@ class _Comparison:
         return table.picture("The last states", replicas.names, note)
 
     def _assumptions(self) -> Iterator[Statement]:
-        settle = self.settling.settle
-        if settle is None:
-            idle = "the system was idle at each replica's last state"
-        else:
-            idle = f"replicas agree within {duration(settle)} of the last write"
-        yield Statement(Assumed.FAULTS, f"quiescence: {idle} (declared)")
+        yield assume_quiescence(self.settling.settle, "state")
         if self.settling.time is not None and self.settling.real_time.assumed:
-            yield Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
+            yield ONE_CLOCK
         if (self.holders < len(self.members)).any():
             yield Statement(Assumed.MEMBERS, "every replica holds every key (assumed)")

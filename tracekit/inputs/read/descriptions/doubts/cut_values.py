@@ -25,7 +25,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, concat
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, worded
 from tracekit.base.words import clean, shorten
 from tracekit.english.absence import PRINTED_NIL
 from tracekit.history.intervals import READS
@@ -46,13 +46,14 @@ COMPARED = ("command", "value", "digest")
 IDENTIFYING = ("key", "lock", "holder", "txn", "message", "request", "group", "instance")
 REPEATING = ("ok", "fail", "info", "release", "committed", "aborted", "deliver", "receive")
 """Like a read, these verbs repeat a text that another line has introduced."""
+REST = r'^(?P<tail>.*?)[\s.]*(?:"\s*[,}]\s*"[^"]*"\s*:|"[\s}]*$|" \w+=|$)'
 EXTENTS = {
-    "it goes on to the next blank": r'^(?P<tail>(?:[^\s"]*[^\s",;.:])?)',
-    "it has one more word": r"^(?P<tail>(?: [^\s\x22,;.:()=]+)?)",
-    "it goes on to the next comma": r'^(?P<tail>(?:[^,;("]*[^\s,;(".])?)',
-    "it takes the rest of the message": r'^(?P<tail>.*?)[\s.]*(?:"\s*[,}]\s*"[^"]*"\s*:|"[\s}]*$|" \w+=|$)',
+    r'^(?P<tail>(?:[^\s"]*[^\s",;.:])?)': "it goes on to the next blank",
+    r"^(?P<tail>(?: [^\s\x22,;.:()=]+)?)": "it has one more word",
+    r'^(?P<tail>(?:[^,;("]*[^\s,;(".])?)': "it goes on to the next comma",
+    REST: "it takes the rest of the message",
 }
-"""For each longer reading, the part of a tail that it takes."""
+"""The longer readings, by the part of a tail that each takes. A guess offers them in this order."""
 CUT = "cut_field"
 """The fact of these guesses that names the field."""
 MAX_SEARCHED = 1000
@@ -75,7 +76,7 @@ class Longer(NamedTuple):
     """A reading of a field with a part of its tails."""
 
     field: str
-    reading: str
+    extent: str
 
 
 class _Slot(NamedTuple):
@@ -110,7 +111,7 @@ class Tails:
             if slot.field == longer.field and len(some.rows):
                 short = some.values[slot.placeholder].texts()
                 tails = self._read(some, slot, np.arange(len(some.rows)))
-                taken = pc.extract_regex(tails, EXTENTS[longer.reading]).flatten()[0]
+                taken = pc.extract_regex(tails, longer.extent).flatten()[0]
                 taken = pc.if_else(pc.match_substring_regex(short, PRINTED_NIL), "", taken)
                 values[slot.placeholder] = Values.joined([short, taken])
         return replace(some, values=values)
@@ -141,10 +142,16 @@ class Tails:
         for field, own in self.open_slots.items():
             name = own[0][1].placeholder
             columns = tuple(dict.fromkeys(slot.column for _, slot in own))
-            advice = f"write {{{name}...}}, followed by any fixed text that ends it"
+            templates = [line.template for line, _ in own]
             others = [
-                Alternative(one, "", advice, partial(read, Longer(field, one)), fields=columns)
-                for one in EXTENTS
+                Alternative(
+                    reading,
+                    "",
+                    _how_to_lengthen(name, templates, takes_rest=extent == REST),
+                    partial(read, Longer(field, extent)),
+                    fields=columns,
+                )
+                for extent, reading in EXTENTS.items()
             ]
             is_agreed_on = field in COMPARED and any(
                 clause.verb.compares and line.template.endswith(f"{{{slot.placeholder}}}")
@@ -154,6 +161,7 @@ class Tails:
             facts = {CUT: field, "is_agreed_on": is_agreed_on}
             chosen = f"{{{name}}} is one word"
             declare = f"mark the text that follows, as in {{{name}}}{{...}}"
+            declare = worded(declare, f"write {{{name}}}{{...}}")
             yield Guess(Assumed.READER, chosen, "as written", declare, others, **facts)
 
     def _find_slots(self, line: Line) -> list[_Slot]:
@@ -214,6 +222,21 @@ class _Text(NamedTuple):
         return self.value + self.tail
 
 
+def _how_to_lengthen(name: str, templates: Sequence[str], *, takes_rest: bool) -> str:
+    """Says what to type for a placeholder that may have taken only the start of a value."""
+    short = f"{{{name}}}"
+    long = f"{{{name}...}}"
+    plain = f"replace {short} with {long}"
+    if not takes_rest:
+        plain += " and the text that follows the value"
+    # A `...` after the placeholder would still take the other words.
+    if any(f"{short} ..." in template for template in templates):
+        plain += ", and delete the ... after it"
+    elif any(f"{long} ..." in template for template in templates):
+        plain = f"delete the ... after {long}"
+    return worded(f"write {long}, followed by any fixed text that ends it", plain)
+
+
 def settle_cut_values(run: Trace) -> Trace:
     """Keeps the longer readings that the run's lines suggest, and drops the guesses without one."""
     guesses = [guess for guess in guesses_among(run.inferred) if CUT in guess.facts]
@@ -239,8 +262,8 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
         return
 
     tried = []
-    for other in reversed(guess.alternatives):
-        origins, repeats = (_take(tails, other.reading, repeats=own) for own in (False, True))
+    for extent, other in zip(reversed(EXTENTS), reversed(guess.alternatives), strict=True):
+        origins, repeats = (_take(tails, extent, repeats=own) for own in (False, True))
         texts = origins | repeats
         if texts in tried or not any(text.tail for text in texts):
             continue
@@ -249,19 +272,20 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
             is_plausible = _may_be_names(origins, repeats, is_sample=is_sample)
             reverses: tuple[str, ...] = (PASS, VIOLATION)
         else:
-            takes_all = other is guess.alternatives[-1]
-            is_plausible = takes_all and _may_hide_differences(texts, guess, run)
+            is_plausible = extent == REST and _may_hide_differences(texts, guess, run)
             is_plausible |= _are_repeated(origins, repeats, is_sample=is_sample)
             reverses = (PASS,)
         if is_plausible:
             example = min(text.whole for text in texts if text.tail)
-            evidence = clean(f'more text follows it, as in "{shorten(example, 60)}"')
-            yield replace(other, evidence=evidence, reverses=reverses)
+            quoted = clean(f'"{shorten(example, 60)}"')
+            reading = worded(other.reading, f"the value is {quoted}")
+            evidence = f"more text follows it, as in {quoted}"
+            yield replace(other, reading=reading, evidence=evidence, reverses=reverses)
 
 
-def _take(tails: Sequence[Tail], reading: str, *, repeats: bool) -> set[_Text]:
+def _take(tails: Sequence[Tail], pattern: str, *, repeats: bool) -> set[_Text]:
     """Returns the texts of the lines that introduce one, or of those that repeat one."""
-    extent = re.compile(EXTENTS[reading])
+    extent = re.compile(pattern)
     return {
         _Text(value, extent.findall(tail)[0])
         for _, is_repeat, value, tail in tails

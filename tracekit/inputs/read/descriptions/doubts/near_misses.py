@@ -11,7 +11,7 @@ from itertools import groupby
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key, key_of, worded
 from tracekit.base.words import clean, listed
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.accounts.leftovers import mask
@@ -36,7 +36,6 @@ QUOTED_LINES = 3
 SEPARATOR = r"[ \t\xa0[:punct:]\x{2010}-\x{2027}\x{2190}-\x{21ff}\x{3000}-\x{3011}\x{ff01}-\x{ff0f}\x{ff1a}-\x{ff20}]"
 AFTER_VALUE = r"(?:\b:|[ \t\xa0!#-/;<>?@\[-`{-~，：；。（）→])"
 """Matches punctuation that does not make a label of the word before it, as ``op=`` or ``"op":`` do."""
-NOT_EVENTS = "lines that only nearly match a template are not events"
 LETTERS, DIGITS, PUNCTUATION, OTHER = range(4)
 
 
@@ -64,7 +63,7 @@ def doubt_near_misses(
     log: DescribedLog, rows: Int64, announcements: Int64, reread: Callable[[], Trace]
 ) -> Guess:
     """Returns the guess that the near misses in some rows mean nothing."""
-    advice = "give them a template"
+    advice = worded("give them a template", "give them a template, as in --line 'TEXT => VERB'")
     doubtful = rows[~isin(rows, announcements)]
     if len(doubtful):
         other = Alternative("such lines are read too", _quote_rarest(log, doubtful), advice, reread)
@@ -73,7 +72,9 @@ def doubt_near_misses(
         reading = "steps take effect when they are announced"
         evidence = _quote_rarest(log, rows)
         other = Alternative(reading, evidence, advice, reread, reverses=(VIOLATION,))
-    return Guess(Assumed.READER, NOT_EVENTS, "assumed", "describe them with => ignore", [other])
+    chosen = "lines that only nearly match a template are not events"
+    declare = worded("describe them with => ignore", "add --line 'TEXT => ignore'")
+    return Guess(Assumed.READER, chosen, "assumed", declare, [other], key=Key.NEAR_MISSES)
 
 
 def _quote_rarest(log: DescribedLog, rows: Int64) -> str:
@@ -86,7 +87,7 @@ def _quote_rarest(log: DescribedLog, rows: Int64) -> str:
 
 def doubts_of_near_misses(log: Trace) -> tuple[str, ...]:
     """Returns a log's guess about near misses, if it has one."""
-    return tuple(phrase for phrase in log.inferred if phrase.startswith(NOT_EVENTS))
+    return tuple(phrase for phrase in log.inferred if key_of(phrase) == Key.NEAR_MISSES)
 
 
 def _sort_of(part: Part) -> int:

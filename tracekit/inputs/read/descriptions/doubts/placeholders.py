@@ -7,14 +7,13 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key, Statement, worded
 from tracekit.base.words import listed
 from tracekit.english.labels import FIELD_SUFFIX, LONG_FIELD_NAMES
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.trace.provenance.accounts import NO_CHECK_READS
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
@@ -26,7 +25,8 @@ def describe_unread(description: Description) -> Iterator[str]:
     """Yields a note on the marked values that become no field, if there are any."""
     names = dict.fromkeys(name for _, _, name in _find_unread(description))
     if names:
-        yield NO_CHECK_READS + listed([f"`{name}`" for name in names], "or")
+        unread = listed([f"`{name}`" for name in names], "or")
+        yield Statement(Assumed.READER, f"no check reads {unread}", key=Key.UNREAD_FIELDS)
 
 
 def doubt_long_names(description: Description, guesses: Guesses) -> Iterator[Guess]:
@@ -41,14 +41,16 @@ def doubt_long_names(description: Description, guesses: Guesses) -> Iterator[Gue
     for field, names in meanings.items():
         lines = tuple(_with_field(line, field, names, description) for line in description.lines)
         as_field = partial(guesses.read, replace(guesses.mapping, lines=lines))
+        own = list(dict.fromkeys(names.values()))
+        renaming = listed([description.spell_renaming(name, field) for name in own])
         other = Alternative(
-            "that is meant",
+            worded("that is meant", "you mean that field"),
             f"the name suggests it, and nothing else gives `{field}`",
-            f"call it `{field}`",
+            worded(f"call it `{field}`", renaming),
             partial(read_if_possible, as_field, as_written),
             reverses=(PASS,) if field in ONLY_ADD_RULES else (PASS, VIOLATION),
         )
-        written = listed([f"`{name}`" for name in dict.fromkeys(names.values())], "or")
+        written = listed([f"`{name}`" for name in own], "or")
         chosen = f"{written} is not the field `{field}`"
         yield Guess(Assumed.READER, chosen, "as written", "give it another name", [other])
 

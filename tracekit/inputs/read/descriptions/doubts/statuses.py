@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, worded
 from tracekit.base.words import clean, shorten
 from tracekit.english.absence import FILLER, PRINTED_NIL
 from tracekit.english.outcomes import Meaning, is_known_outcome, is_success_of_call
@@ -49,17 +49,21 @@ def offer_statuses(description: Description, events: Events, guesses: Guesses) -
         other = Alternative(
             "it is only data",
             "",
-            f"rename `{name}` to `detail`",
+            _rename(name, "detail", description),
             partial(read_if_possible, as_data, as_outcome),
         )
         chosen = f"`{name}` says whether a call succeeded"
-        declare = f"rename `{name}` to `outcome`"
+        declare = _rename(name, "outcome", description)
         guess = partial(Guess, Assumed.READER, chosen, "assumed", declare)
         if not description.has_transactions:
             yield guess([other], **{STATUS: name, STATED: stated})
         elif evidence := _find_sign_of_data(name, stated, events.column):
             # A transaction does not keep its statements' fields, so the run cannot settle this.
             yield guess([replace(other, evidence=evidence)])
+
+
+def _rename(old: str, new: str, description: Description) -> str:
+    return worded(f"rename `{old}` to `{new}`", description.spell_renaming(old, new))
 
 
 def _with_data_field(line: Line, name: str) -> Line:

@@ -21,7 +21,7 @@ from tracekit.inputs.read.descriptions.linking.names import number_of, resolve_n
 from tracekit.inputs.read.descriptions.log import deduplicate, latest
 from tracekit.inputs.read.tables.records import as_strings
 from tracekit.trace.columns import from_arrow
-from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import IS_WRONG, VIOLATION, Alternative, Guess
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.dht import EVENTUAL
@@ -85,7 +85,7 @@ def _read_names(processes: list[str]) -> dict[str, str]:
 def _guess_positions() -> Guess:
     advice = "mark the position as {node} in one line of each process, or add node={process}"
     other = Alternative(
-        "it is not", "no template has `node`", advice, reverses=(VIOLATION,), fields=(NODE,)
+        IS_WRONG, "no template has `node`", advice, reverses=(VIOLATION,), fields=(NODE,)
     )
     chosen = "the number in a process's name is its position on the ring"
     return Guess(Assumed.READER, chosen, "assumed", advice, [other])

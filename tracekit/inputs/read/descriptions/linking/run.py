@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import unique
-from tracekit.base.statements import Assumed, Statement, facts_of
+from tracekit.base.statements import Assumed, Key, Statement, without_key
 from tracekit.base.words import clean, listed, shorten
 from tracekit.english.absence import find_nobodies
 from tracekit.errors import TracekitError
@@ -50,9 +50,7 @@ def _link(trace: Trace) -> Trace:
 
     # Joining has taken each unresolved name for a process without a log.
     coverage = {name: ends for name, ends in trace.run.coverage.items() if name in active}
-    inferred = tuple(
-        phrase for phrase in trace.inferred if facts_of(phrase).get("about") != "coverage"
-    )
+    inferred = without_key(trace.inferred, Key.ABSENT_EVENTS)
     run = replace(trace.run.without_marks(UNLINKED), coverage=coverage)
     trace = replace(trace, run=run, inferred=inferred)
     known = {*trace.processes, *facts["processes"]} - {NEMESIS}

@@ -18,7 +18,7 @@ import numpy as np
 from tracekit.base import shell
 from tracekit.base.arrays import Bool, Int64, combine_codes
 from tracekit.base.spelling import letters_of
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, worded
 from tracekit.english.outcomes import Meaning
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import has_meaning
@@ -175,7 +175,11 @@ def _note_presumed(
     line = batch.line
     kind = line.template if parse_selector(line.template) else "COLUMN=VALUE"
     stating = f"{kind} {spell_condition(column, '')} => {line.meaning}"
-    advice = f"if it means nil, select such rows first, with {shell.quoted(stating)}"
+    select = "if it means nil, select such rows first"
+    option = shell.quoted(stating)
+    advice = worded(
+        f"{select}, with {option}", f"{select}, as in --line {option}; if not, log the value"
+    )
     is_presumed = presumed.setdefault((column, advice), np.zeros(len(records), np.bool_))
     is_presumed[rows] = ~records.is_null(column, rows)
 

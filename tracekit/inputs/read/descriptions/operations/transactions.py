@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, combine_codes, concat, order_by
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, worded
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.doubts.placeholders import spells_out
 from tracekit.inputs.read.descriptions.events import INSTANT, WHOLE, select
@@ -71,7 +71,10 @@ def doubt_single_calls(events: Events, log: DescribedLog) -> Iterator[Guess]:
     other = Alternative(
         "they are one transaction",
         f"{log.place(events.rows[later[0]])} names the transaction of an earlier call",
-        "describe how transactions end, with the verbs txn-commit and txn-abort",
+        worded(
+            "describe how transactions end, with the verbs txn-commit and txn-abort",
+            "describe their ends, as in --line 'TEXT => txn-commit', and likewise txn-abort",
+        ),
         fields=("f",),
     )
     advice = "write {} in place of the transaction"

@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, unique
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key
 from tracekit.inputs.parse.runners.headers import BANNER, BOUNDARY, OPENING
 from tracekit.inputs.parse.runners.output import RunnerOutput
 from tracekit.inputs.read.descriptions.log import DescribedLog
@@ -55,7 +55,10 @@ class LoggedTests:
             self.guesses.append(guess_shared_servers(evidence, READ_WHOLE))
         if self.output.has_runner and not self.output.announces_tests:
             evidence = "without -v, the runner does not show where a test begins"
-            self.guesses.append(Guess(Assumed.READER, SHARED_SERVERS, evidence, "--join"))
+            guess = Guess(
+                Assumed.READER, SHARED_SERVERS, evidence, "--join", key=Key.SHARED_SERVERS
+            )
+            self.guesses.append(guess)
         starts = self.find_starts(events, counts_lines=counts_lines)
         if Start.ANEW not in starts:
             return np.zeros(0, np.int64)

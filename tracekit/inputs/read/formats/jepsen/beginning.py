@@ -13,13 +13,13 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
 from tracekit.base.arrow_functions import match_regex
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Key, Statement, has_key
 from tracekit.history.models.choice import Choice, choose
 from tracekit.history.operations import NEVER, Operations, Outcome, operations_of
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.trace.columns import Column, ListColumn, numbers_of, texts_of
-from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess, guesses_among
-from tracekit.trace.provenance.marks import SAMPLED
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.marks import SAMPLED, left_out_at
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -71,8 +71,7 @@ def with_ellipses(trace: Trace, lines: Int64) -> Trace:
     """Declares that operations are left out at the ellipses on some lines."""
     if not len(lines):
         return trace
-    why = f"operations are left out at line {lines[0]}"
-    return replace(trace, run=trace.run.with_mark(SAMPLED, why))
+    return replace(trace, run=trace.run.with_mark(SAMPLED, left_out_at(int(lines[0]))))
 
 
 def with_beginning(trace: Trace, start: Start) -> Trace:
@@ -112,7 +111,7 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
 
     coverage = {name: {"start": False, "end": True} for name in clients}
     note = Statement(
-        Assumed.READER, f"the start of the test is not recorded ({evidence})", about="coverage"
+        Assumed.READER, f"the start of the test is not recorded ({evidence})", key=Key.ABSENT_EVENTS
     )
     return replace(
         trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, note)
@@ -275,7 +274,7 @@ def _hides_clients(trace: Trace, operations: Operations, clients: list[str]) -> 
 def _split_keys(trace: Trace) -> Column | None:
     """Returns the keys of ``jepsen.independent`` if they are numbers."""
     key = trace.get("key")
-    is_split = any(guess.facts.get("about") == "key" for guess in guesses_among(trace.inferred))
+    is_split = has_key(trace.inferred, Key.KEYS_IN_VALUES)
     return key if is_split and key is not None and key.texts is None and key.filled.any() else None
 
 

@@ -7,7 +7,7 @@ import re
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key
 from tracekit.history.canonical import value_columns
 from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.json.columns import Bad, JsonColumn, Source
@@ -65,7 +65,7 @@ def operation_columns(
                     "every value is a [key value] pair",
                     evidence,
                     "give every operation a :key",
-                    about="key",
+                    key=Key.KEYS_IN_VALUES,
                 ),
             )
     if key is not None:

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.statements import Assumed
+from tracekit.base.statements import Assumed, Key
 from tracekit.base.words import count
 from tracekit.order.precedence.evidence import Evidence
 from tracekit.order.precedence.real_time import Winner, choose_winner
 from tracekit.trace.columns import Column
-from tracekit.trace.provenance.guesses import Alternative, Guess
+from tracekit.trace.provenance.guesses import IN_LINE_ORDER, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 DECLARE = "give every operation an :index"
@@ -43,7 +43,8 @@ def real_time(trace: Trace) -> Trace:
         "real time: the order of the operations in the file",
         why,
         DECLARE,
-        about="index",
+        key=Key.LINE_ORDER,
+        plain=IN_LINE_ORDER,
     )
     time = trace.get("time_ns") or _ranks(trace.get("jepsen.time"))
     times = Evidence(trace=trace, times=time) if time else None

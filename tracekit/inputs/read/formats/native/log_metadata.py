@@ -14,7 +14,7 @@ from tracekit.trace.join import as_log
 from tracekit.trace.provenance.accounts import Account, accounts_from_json
 from tracekit.trace.run import Run
 from tracekit.trace.schema import VERSION, Type
-from tracekit.trace.trace import SetAside, SetAsides, Trace
+from tracekit.trace.trace import UNDECLARED, SetAside, SetAsides, Trace
 
 TYPES = {*ARROW, JSON, KEY, Type.TEXT_OR_INT.value}
 KNOWN = ("run", "processes", "columns", "set_aside", "accounts")
@@ -69,7 +69,7 @@ class Metadata:
     @property
     def inferred(self) -> tuple[str, ...]:
         """What the reader had to assume."""
-        return () if self.sections else (f"schema version {VERSION} (not declared)",)
+        return () if self.sections else (UNDECLARED,)
 
     def add_history(self, trace: Trace) -> Trace:
         """Adds what was skipped or not understood in the input that this file was made from."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Key, Statement
 from tracekit.base.words import listed
 from tracekit.inputs.read.formats.raft_states.doubts import find_misplaced_command
 from tracekit.inputs.read.formats.raft_states.events import Translator, build_trace, name_of
@@ -21,15 +21,15 @@ def as_fragment(trace: Trace, cluster: Cluster) -> Trace:
     """Prepares the trace of some of a cluster's servers for joining."""
     fragment = Fragment(frozenset(trace.processes), frozenset(), (trace.path, cluster), _combine)
     # A join drops what is said about coverage.
-    return replace(trace, fragment=fragment, inferred=_name_absent(cluster, about="coverage"))
+    return replace(trace, fragment=fragment, inferred=_name_absent(cluster, Key.ABSENT_EVENTS))
 
 
-def _name_absent(cluster: Cluster, about: str = "") -> tuple[Statement, ...]:
+def _name_absent(cluster: Cluster, key: str = "") -> tuple[Statement, ...]:
     absent = [name_of(server) for server in sorted(cluster.servers - cluster.running.keys())]
     if not absent:
         return ()
     sentence = f"there are no state lines from {listed(absent)}"
-    return (Statement(Assumed.READER, sentence, about=about),)
+    return (Statement(Assumed.READER, sentence, key=key),)
 
 
 def _combine(files: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:

@@ -18,6 +18,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Key, Statement
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.text import first_line
@@ -168,7 +169,9 @@ class Spans:
             self.rejects, reader, len(maker.kept) + maker.repeated + self.merged
         )
         if self.has_log_records:
-            account = replace(account, notes=(f"the file's {UNREAD_LOG_RECORDS}",))
+            sentence = f"the file's {UNREAD_LOG_RECORDS}"
+            note = Statement(Assumed.READER, sentence, key=Key.UNREAD_LOG_RECORDS)
+            account = replace(account, notes=(note,))
         sign = stated_sampling(trace)
         sampled = [f"only some requests are recorded ({sign})"] if sign else []
         return replace(trace, accounts=(account,), inferred=(*trace.inferred, *sampled))

@@ -203,7 +203,7 @@ class Blanks:
 
     def _guess_nothing_written(self, target: str, writes: Bool) -> None:
         if writes.any():
-            advice = f'in {self.mapping.title}, say which column has the value: {target} = "COLUMN"'
+            advice = self.guesses.advise(f'say which column has the value: {target} = "COLUMN"')
             other = Alternative(
                 "the writes have values",
                 f"the mapping has no `{target}`",

@@ -13,6 +13,7 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.base import exact_json
+from tracekit.base.statements import Assumed, Statement
 from tracekit.history.canonical import json_text, value_columns
 from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.numbers import number_array
@@ -43,10 +44,11 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     mapping = guesses.mapping
     inferred = [*guesses.made, *reader.assumed, *events.assumed]
     if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
-        inferred.append(
+        sentence = (
             "messages that fit no template of the mapping matter only if they look like events "
             "(assumed)"
         )
+        inferred.append(Statement(Assumed.READER, sentence, obvious=True))
     columns = _scalar_columns(path, guesses, reader, events)
 
     processes = mapping.processes

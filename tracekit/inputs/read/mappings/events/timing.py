@@ -397,6 +397,7 @@ class Timeline:
                 "assumed",
                 'date = "YYYY-MM-DD", the day of the first line',
                 period_ns=period,
+                obvious=period in REPEATS,
             )
         elif period == YEAR:
             self._move(rollovers.moved_to_year(first, day.year) - first)
@@ -418,6 +419,7 @@ class Timeline:
             "assumed",
             'zone = "+00:00"',
             *others,
+            obvious=True,
             local_times=True,
             unread_zones=self.unread_zones,
         )

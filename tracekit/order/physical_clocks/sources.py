@@ -1,0 +1,41 @@
+"""The assumptions about what orders events in real time, which many checks share."""
+
+from __future__ import annotations
+
+from tracekit.base.statements import Assumed, Key, Statement, facts_of
+from tracekit.trace.provenance.guesses import IN_LINE_ORDER, Guess
+
+BY_INDEX = Statement(
+    Assumed.REAL_TIME,
+    "index (one recorder)",
+    plain="events happened in the order of `index`",
+    key=Key.BY_INDEX,
+    routine=True,
+)
+BY_ROWS = Statement(
+    Assumed.REAL_TIME,
+    "file order (assumed to come from one recorder)",
+    plain=IN_LINE_ORDER,
+    key=Key.BY_ROWS,
+)
+BY_SIMULATOR = Statement(
+    Assumed.REAL_TIME, "the simulator's clock", plain="times are the simulator's", obvious=True
+)
+ONE_CLOCK = Guess(
+    Assumed.REAL_TIME,
+    "one shared clock",
+    "assumed",
+    "--skew DURATION",
+    plain="all times come from one clock",
+)
+ONLY_MESSAGES = Statement(
+    Assumed.REAL_TIME,
+    "happens-before only",
+    plain="only messages show the order of events",
+    routine=True,
+)
+
+
+def assume_order(subject: str, source: str) -> Statement:
+    """Returns an assumption such as ``lock order: index (one recorder)``."""
+    return Statement(Assumed.REAL_TIME, f"{subject}: {source}", **facts_of(source))
