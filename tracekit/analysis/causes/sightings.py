@@ -40,17 +40,15 @@ class Sighting:
     peer: str | None = None
     row: int | None = None
 
-    def as_event(
-        self, text: str, kind: str = "internal", clock: str = "time_ns"
-    ) -> Mapping[str, Any]:
+    def as_event(self, text: str) -> Mapping[str, Any]:
         """The fields of an event that stands for a sighting outside the trace."""
         source, line = parse_place(self.event.source)
         fields = {
             "process": parse_event(self.event.event).process,
             "seq": self.position,
-            "kind": kind,
+            "kind": "internal",
             "name": text,
-            clock: self.time,
+            "time_ns": self.time,
         }
         if line is not None:
             fields |= {"source": source, "line": line}

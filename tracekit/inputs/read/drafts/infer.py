@@ -136,12 +136,6 @@ class Draft:
             and any(re.search("[ {]", text) for text in texts)
         )
 
-    def ignoring(self, patterns: Sequence[str]) -> Draft:
-        """Returns the draft with `ignore` set to some patterns."""
-        text = re.sub(r"(?m)^ignore = .*\n", "", self.text)
-        text = text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1)
-        return replace(self, text=text, trials={})
-
 
 def draft(
     paths: Sequence[Path],
