@@ -6,6 +6,7 @@ For a million different values that takes about a second, some fifty times as lo
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 import numpy as np
@@ -173,3 +174,14 @@ def order_by(*keys: ArrayLike) -> NDArray[np.int64]:
         packed.sort()
     packed &= (1 << bits) - 1
     return packed
+
+
+def concat_integers(arrays: Iterable[Int64 | Bool]) -> Int64:
+    """Joins any number of arrays, even none, into one of int64."""
+    return np.concatenate([np.empty(0, np.int64), *arrays])
+
+
+def running_argmax(values: NDArray[Any]) -> Int64:
+    """For each position, the last one up to it that has the largest value so far. O(n)."""
+    is_record = values == np.maximum.accumulate(values)
+    return np.maximum.accumulate(np.where(is_record, np.arange(len(values)), 0))

@@ -28,6 +28,7 @@ __all__ = [
     "from_strings",
     "match_regex",
     "take",
+    "take_or_null",
 ]
 
 
@@ -51,6 +52,11 @@ def take(
 ) -> pa.Array:
     """The elements at some positions, and null where `valid` is false."""
     return call_function("take", [array, from_integers(positions, valid)])
+
+
+def take_or_null(array: pa.Array, positions: NDArray[Any]) -> pa.Array:
+    """The elements at some positions, and null for a negative position."""
+    return array.take(pa.array(positions, mask=positions < 0))
 
 
 def from_integers(numbers: NDArray[Any], valid: NDArray[np.bool_] | None = None) -> pa.Array:

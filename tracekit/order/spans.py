@@ -9,6 +9,7 @@ from enum import IntEnum
 from functools import cached_property
 
 import numpy as np
+from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, order_by
 from tracekit.base.immutable import immutable
@@ -198,7 +199,7 @@ def combined(*columns: Int64) -> Int64:
     return factorize(combine_codes(*columns))[1]
 
 
-def ordinals(key: Int64, seq: Int64) -> Int64:
+def ordinals(key: NDArray[np.integer], seq: Int64) -> Int64:
     """For each entry, the number of entries with the same key and an earlier seq."""
     order = order_by(key, seq)
     ordered = key[order]

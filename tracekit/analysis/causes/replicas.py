@@ -18,6 +18,7 @@ from tracekit.analysis.causes.server_logs import ServerLogs, with_columns
 from tracekit.analysis.causes.wordings import Effect
 from tracekit.analysis.causes.written import Written
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
+from tracekit.base.arrow_functions import take_or_null
 from tracekit.execution import Execution
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.recognize.mentions import NO_KEY
@@ -95,10 +96,10 @@ class ServerEvents:
             "time_ns": lines["time"],
             "source": lines["source"],
             "line": lines["line"],
-            "key": _take(pa.array(self._written.keys, pa.string()), key),
-            "value": _take(self._written.values, np.where(has_value, write, -1)),
-            "message": _take(lines["event"], np.where(sends, rows, send_of)),
-            "peer": _take(lines["process"], other_end),
+            "key": take_or_null(pa.array(self._written.keys, pa.string()), key),
+            "value": take_or_null(self._written.values, np.where(has_value, write, -1)),
+            "message": take_or_null(lines["event"], np.where(sends, rows, send_of)),
+            "peer": take_or_null(lines["process"], other_end),
         }
         return pa.table(events).filter(name != "")
 
@@ -179,8 +180,3 @@ def _latest_write(write: Int64, applies: Bool, order: Int64) -> Int64:
 
 def _encode(texts: pa.ChunkedArray) -> Int64:
     return Values.of_texts(texts.combine_chunks()).codes.astype(np.int64)
-
-
-def _take(values: pa.Array, rows: Int64) -> pa.Array:
-    """Takes some values, with null for a negative row."""
-    return values.take(pa.array(rows, mask=rows < 0))

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int64, concat_integers, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.files import as_quoted
 from tracekit.inputs.lines.table import LineTable
@@ -129,11 +129,11 @@ class Journal:
         Lines of one file that have equal times stay as they were written.
         """
         sizes = np.array([len(log.table) for log in logs], np.int64)
-        times = _join(
+        times = concat_integers(
             [np.maximum.accumulate(log.times) if log.is_in_order else log.times for log in logs]
         )
         file = np.repeat(_number_files(logs), sizes)
-        numbers = _join([np.maximum.accumulate(log.table.numbers) for log in logs])
+        numbers = concat_integers([np.maximum.accumulate(log.table.numbers) for log in logs])
         as_written = order_by(file, numbers)
         rank = np.argsort(times[as_written], kind="stable")
         order = as_written[rank]
@@ -143,8 +143,10 @@ class Journal:
         messages = texts = _join_texts([log.table.texts for log in logs]).take(order)
         if any(log.texts is not log.table.texts for log in logs):
             texts = _join_texts([log.texts for log in logs]).take(order)
-        parents = inverse_permutation(order)[_join([log.parents for log in logs])[order] + start]
-        events = _join([log.events for log in logs])[order]
+        parents = inverse_permutation(order)[
+            concat_integers([log.parents for log in logs])[order] + start
+        ]
+        events = concat_integers([log.events for log in logs])[order]
         return cls(
             logs=logs,
             log=log,
@@ -214,7 +216,7 @@ class Journal:
     def _gather(self, by_log: Sequence[Int64 | Bool]) -> Int64:
         starts = np.cumsum([0, *map(len, by_log)])
         rows: Int64 = starts[self.log] + self.position
-        return _join(by_log)[rows]
+        return concat_integers(by_log)[rows]
 
     def spread(self, by_log: Sequence[int]) -> Int64:
         """Returns, for each row, the value of its log."""
@@ -236,10 +238,6 @@ def _number_files(logs: Sequence[ServiceLog]) -> Int64:
     return np.array(
         [firsts.setdefault(log.file or at, at) for at, log in enumerate(logs)], np.int64
     )
-
-
-def _join(columns: Sequence[Int64 | Bool]) -> Int64:
-    return np.concatenate([np.empty(0, np.int64), *columns])
 
 
 def _join_texts(columns: Sequence[pa.Array]) -> pa.Array:

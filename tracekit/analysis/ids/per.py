@@ -13,6 +13,7 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.english.absence import NO_ID
 from tracekit.errors import TracekitError
+from tracekit.inputs.open.wrappers.lines import concatenate
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.read.descriptions.matching import templates
 from tracekit.inputs.read.language.line import Line
@@ -101,15 +102,6 @@ def append_pairs(texts: pa.Array, pairs: Sequence[tuple[str, pa.Array]]) -> pa.A
         for key, values in pairs
     ]
     return concatenate(texts, *spelled) if spelled else texts
-
-
-def concatenate(*parts: pa.Array | str) -> pa.Array:
-    """Joins strings row by row."""
-    typed = [
-        pa.scalar(part, pa.large_string()) if isinstance(part, str) else part
-        for part in (*parts, "")
-    ]
-    return pc.binary_join_element_wise(*typed)
 
 
 def _in_any_case(character: str) -> str:

@@ -14,7 +14,7 @@ import pyarrow.compute as pc
 
 from tracekit.analysis.ids.converted import describe_dropped
 from tracekit.analysis.ids.journal import Journal, LogCells, ServiceLog, is_in_order
-from tracekit.analysis.ids.per import Per, append_pairs, concatenate, parse_per, spell_key
+from tracekit.analysis.ids.per import Per, append_pairs, parse_per, spell_key
 from tracekit.analysis.ids.tables import OpenLog, is_plain_parquet, open_parquet_log, open_text_log
 from tracekit.base.arrays import Int64, combine_codes, order_by, unique
 from tracekit.base.spelling import letters_of
@@ -25,6 +25,7 @@ from tracekit.inputs.lines.table import LineTable, on_one_clock
 from tracekit.inputs.lines.texts import open_texts
 from tracekit.inputs.lines.times import NEVER
 from tracekit.inputs.open.pieces import Text as TextFile
+from tracekit.inputs.open.wrappers.lines import concatenate
 from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.attributes import column_name

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, running_argmax
 from tracekit.base.immutable import immutable
 from tracekit.checks.paxos.steps import ALL, Paxos, PaxosSteps
 from tracekit.checks.rules.facts import NOT_KNOWN
@@ -76,8 +76,7 @@ def highest_promise(promises: PaxosSteps, steps: AcceptorSteps, until: Int64) ->
         order = order_by(rows.codes("process", "instance"), when)
         # The key grows from one acceptor and instance to the next, so the maximum starts over.
         key = rows.codes("process", "instance", "ballot")[order]
-        is_highest_yet = key == np.maximum.accumulate(key)
-        highest_row = np.maximum.accumulate(np.where(is_highest_yet, np.arange(len(key)), 0))
+        highest_row = running_argmax(key)
         ballot = np.empty(len(rows), np.int64)
         ballot[order] = rows.ballot[order[highest_row]]
         return ballot[len(promises) :]

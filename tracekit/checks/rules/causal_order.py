@@ -20,7 +20,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, order_by, running_argmax
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.facts import Facts
 from tracekit.order.happens_before import HappensBefore
@@ -71,7 +71,7 @@ def find_awaited(order: HappensBefore, deliveries: Deliveries, due: Deliveries) 
         ):
             messages = expected[messages]
             earlier = np.searchsorted(index[due.send[messages]], known[:, sender])
-            last = messages[_running_argmax(due.position[messages])][earlier - 1]
+            last = messages[running_argmax(due.position[messages])][earlier - 1]
             is_early = (earlier > 0) & (due.position[last] > deliveries.position[own])
             awaited[own[is_early]] = last[is_early]
     return awaited
@@ -81,8 +81,3 @@ def _groups(keys: Int64, order: Int64) -> Iterator[tuple[int, Int64]]:
     """Splits an order that sorts some keys into the stretch of each key."""
     for stretch in np.split(order, np.flatnonzero(np.diff(keys[order])) + 1) if len(order) else ():
         yield int(keys[stretch[0]]), stretch
-
-
-def _running_argmax(values: Int64) -> Int64:
-    is_record = values == np.maximum.accumulate(values)
-    return np.maximum.accumulate(np.where(is_record, np.arange(len(values)), 0))

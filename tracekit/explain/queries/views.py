@@ -11,6 +11,7 @@ import pyarrow.compute as pc
 
 from tracekit.analysis.result import RunResult
 from tracekit.base.arrays import Int64, difference, order_by
+from tracekit.base.arrow_functions import take_or_null
 from tracekit.checks.consistency.history import transactional
 from tracekit.checks.isolation.transactions import F, Transactions
 from tracekit.execution import Execution
@@ -60,10 +61,10 @@ def messages(execution: Execution) -> pa.Table:
     peers = _texts(trace.get("peer"), len(trace))
     first = np.where(send >= 0, send, receive)
     columns = {
-        "message": _take(_texts(trace.get("message"), len(trace)), first),
-        "name": _take(_texts(trace.get("name"), len(trace)), first),
-        "sender": pc.coalesce(_processes(trace, send), _take(peers, receive)),
-        "receiver": pc.coalesce(_processes(trace, receive), _take(peers, send)),
+        "message": take_or_null(_texts(trace.get("message"), len(trace)), first),
+        "name": take_or_null(_texts(trace.get("name"), len(trace)), first),
+        "sender": pc.coalesce(_processes(trace, send), take_or_null(peers, receive)),
+        "receiver": pc.coalesce(_processes(trace, receive), take_or_null(peers, send)),
         "send": event_names(trace, send),
         "receive": event_names(trace, receive),
         "send_ns": _times(trace, send),
@@ -109,7 +110,7 @@ def transactions(execution: Execution) -> pa.Table:
         (txns.values.recorded, steps.value),
     )
     members = pa.StructArray.from_arrays(
-        [_take(texts, codes[order]) for texts, codes in fields], fields=list(STEP)
+        [take_or_null(texts, codes[order]) for texts, codes in fields], fields=list(STEP)
     )
     offsets = np.searchsorted(steps.txn[order], np.arange(len(txns) + 1))
     return table.append_column("steps", pa.LargeListArray.from_arrays(offsets, members))
@@ -139,22 +140,18 @@ VIEWS = {view.__name__: view for view in (events, messages, operations, transact
 """The views that need no check to be run."""
 
 
-def _take(values: pa.Array, rows: Int64) -> pa.Array:
-    return values.take(pa.array(rows, mask=rows < 0))
-
-
 def _texts(column: Column | None, length: int) -> pa.Array:
     return pa.nulls(length, TEXT) if column is None else column.to_arrow().cast(TEXT)
 
 
 def _processes(trace: Trace, rows: Int64) -> pa.Array:
-    return pa.array(trace.processes, TEXT).take(_take(pa.array(trace.process), rows))
+    return pa.array(trace.processes, TEXT).take(take_or_null(pa.array(trace.process), rows))
 
 
 def event_names(trace: Trace, rows: Int64) -> pa.Array:
     """The name of each event, or NULL for -1."""
     return pc.binary_join_element_wise(
-        _processes(trace, rows), _take(pa.array(trace.seq), rows).cast(TEXT), ":"
+        _processes(trace, rows), take_or_null(pa.array(trace.seq), rows).cast(TEXT), ":"
     )
 
 
@@ -163,4 +160,4 @@ def _times(trace: Trace, rows: Int64) -> pa.Array:
     clock = trace.get(physical_clock(trace))
     if clock is None:
         return pa.nulls(len(rows), pa.int64())
-    return _take(clock.to_arrow(), rows).cast(pa.int64())
+    return take_or_null(clock.to_arrow(), rows).cast(pa.int64())

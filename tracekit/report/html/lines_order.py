@@ -11,9 +11,17 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, order_by
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    concat_integers,
+    factorize,
+    inverse_permutation,
+    order_by,
+)
 from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
+from tracekit.inputs.parse.times.rollovers import nearest_multiple
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.lines_files import FileLines
 from tracekit.report.times import Times
@@ -57,8 +65,8 @@ def merge(files: Sequence[FileLines], execution: Execution) -> Merged:
         times.append(_fill_times(clock.convert(file), own_event >= 0))
         anchors.append(_find_anchors(own_event, times[-1], clock))
 
-    anchor = _join(anchors)
-    order = order_by(anchor, _join(times))
+    anchor = concat_integers(anchors)
+    order = order_by(anchor, concat_integers(times))
     places = inverse_permutation(order)
     sizes = np.array([len(file.numbers) for file in files], np.int64)
     place_of_event = np.full(len(position), -1)
@@ -68,15 +76,11 @@ def merge(files: Sequence[FileLines], execution: Execution) -> Merged:
 
     return Merged(
         file=np.repeat(np.arange(len(files)), sizes)[order],
-        number=_join([file.numbers for file in files])[order],
+        number=concat_integers([file.numbers for file in files])[order],
         anchor=anchor[order],
-        is_used=_join([file.is_used for file in files])[order] > 0,
+        is_used=concat_integers([file.is_used for file in files])[order] > 0,
         place_of_event=place_of_event,
     )
-
-
-def _join(arrays: Sequence[Int64 | Bool]) -> Int64:
-    return np.concatenate([np.empty(0, np.int64), *arrays])
 
 
 class _Clock:
@@ -112,7 +116,7 @@ class _Clock:
         if not len(offsets):
             return None
         median = int(offsets[len(offsets) // 2])
-        zone = _round_to(median, QUARTER_HOUR)
+        zone = nearest_multiple(median, QUARTER_HOUR)
         if np.abs(offsets - zone).min() < SECOND:
             return zone
         return median if np.median(np.abs(offsets - median)) < SECOND else None
@@ -124,16 +128,16 @@ class _Clock:
             return None
         last = int(written[-1])
         for known in dict.fromkeys([*self.offsets.values(), 0]):
-            days = _round_to(self.times.end - last - known, DAY) if last < FIRST_REAL_DATE else 0
+            days = (
+                nearest_multiple(self.times.end - last - known, DAY)
+                if last < FIRST_REAL_DATE
+                else 0
+            )
             start = self.times.origin - known - days - QUARTER_HOUR
             end = self.times.end - known - days + QUARTER_HOUR
             if ((written > start) & (written < end)).any():
                 return known + days
         return None
-
-
-def _round_to(value: int, step: int) -> int:
-    return (value + step // 2) // step * step
 
 
 def _fill_times(times: Int64, has_event: Bool) -> Int64:

@@ -23,6 +23,7 @@ from tracekit.inputs.parse.regex.runs import group_alike
 from tracekit.inputs.parse.values import Codes, Values
 from tracekit.inputs.read.drafts.prose.sentences import Reader, Reading, Sentence, tokenize
 from tracekit.inputs.read.language.message_templates import Matcher, Template, compile_template
+from tracekit.order.spans import ordinals
 
 MAX_SHAPES = 5000
 MAX_TEMPLATES = 200
@@ -124,10 +125,7 @@ def _most_varied(groups: Codes) -> Int64:
 
     Thus a rare message is kept even if thousands of names come before it.
     """
-    by_group = order_by(groups)
-    sorted_groups = groups[by_group]
-    rank = np.empty(len(groups), np.int64)
-    rank[by_group] = np.arange(len(groups)) - np.searchsorted(sorted_groups, sorted_groups)
+    rank = ordinals(groups, np.arange(len(groups)))
     return np.sort(order_by(rank)[:MAX_SHAPES])
 
 
