@@ -121,15 +121,10 @@ def _from_calls(history: History, is_final: Bool) -> Objects:
     key = history.keys[0][operation]
     name_key = partial(_name_object, history)
 
-    def are(*names: str) -> Bool:
-        return isin(
-            calls.function, [code for code, name in enumerate(calls.functions) if name in names]
-        )
-
-    writes = Accesses(operation, key, calls.given)[are("append", "enqueue")]
+    writes = Accesses(operation, key, calls.given)[calls.are_to("append", "enqueue")]
     results = Accesses(operation, key, calls.answered)
     if history.model.name == "log":
-        reads = results[is_final & are("read")]
+        reads = results[is_final & calls.are_to("read")]
         seen = _split_lists(
             reads, writes, partial(_spell_value, calls.values), calls.values.members
         )
@@ -142,8 +137,8 @@ def _from_calls(history: History, is_final: Bool) -> Objects:
             name_value=calls.values.text,
         )
 
-    drains = results[is_final & are("dequeue") & (calls.answered == ABSENT)]
-    dequeues = results[are("dequeue")]
+    drains = results[is_final & calls.are_to("dequeue") & (calls.answered == ABSENT)]
+    dequeues = results[calls.are_to("dequeue")]
     is_unanswered = dequeues.value == UNANSWERED
     seen = dequeues[~is_unanswered]
     return Objects(

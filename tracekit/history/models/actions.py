@@ -8,7 +8,7 @@ from typing import Protocol
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.history.models.values import Values
 
@@ -61,6 +61,11 @@ class Calls:
     answered: Int64
     functions: tuple[str, ...]
     values: Values
+
+    def are_to(self, *names: str) -> Bool:
+        """Which calls are to one of some functions, shape (k,)."""
+        codes = [code for code, name in enumerate(self.functions) if name in names]
+        return isin(self.function, codes)
 
 
 @immutable

@@ -9,7 +9,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import listed
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by, keeps_orders
@@ -143,10 +143,8 @@ class Elements:
 def roles(subhistories: Subhistories) -> tuple[Bool, Bool, Bool]:
     """Which operations insert, which remove, and which find the container empty."""
     calls = subhistories.calls
-    inserting, removing = (
-        isin(calls.function, [n for n, name in enumerate(calls.functions) if name in names])
-        for names in (INSERTING, REMOVING)
-    )
+    inserting = calls.are_to(*INSERTING)
+    removing = calls.are_to(*REMOVING)
     return inserting, removing, ~inserting & (calls.answered == ABSENT)
 
 

@@ -34,13 +34,8 @@ def decidable(subhistories: Subhistories) -> Bool:
     if subhistories.history.model.name != "set" or subhistories.program is not None:
         return np.zeros(len(subhistories), np.bool_)
     calls = subhistories.calls
-
-    def calls_to(function: str) -> Bool:
-        codes = [code for code, name in enumerate(calls.functions) if name == function]
-        return isin(calls.function, codes)
-
-    is_add = calls_to("add")
-    is_read = calls_to("read")
+    is_add = calls.are_to("add")
+    is_read = calls.are_to("read")
     yes_or_no = [calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false")]
     reports_change = is_add & isin(calls.answered, yes_or_no)
     has_other_calls = subhistories.having(~(is_add | is_read) | reports_change)

@@ -6,7 +6,7 @@ from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, factorize, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by, keeps_orders
 from tracekit.checks.consistency.linearizability.containers.elements import Line, by_key, line_of
@@ -41,18 +41,14 @@ def roles(subhistories: Subhistories) -> Roles:
     """Classifies all operations on sets."""
     calls = subhistories.calls
 
-    def calls_to(name: str) -> Bool:
-        codes = [code for code, function in enumerate(calls.functions) if function == name]
-        return isin(calls.function, codes)
-
     def returned(text: str) -> Bool:
         # A value that does not occur gets a code that no call has.
         matches: Bool = calls.answered == calls.values.codes.get(text, UNANSWERED - 1)
         return matches
 
-    add = calls_to("add")
-    remove = calls_to("remove")
-    contains = calls_to("contains")
+    add = calls.are_to("add")
+    remove = calls.are_to("remove")
+    contains = calls.are_to("contains")
     yes = returned("true")
     no = returned("false")
     return Roles(
