@@ -224,3 +224,11 @@ def _rewrite(text: str) -> str:
 
 
 _DECODER = json.JSONDecoder(parse_float=lambda text: whole(float(text)))
+
+
+def parse_value(value: Any) -> Any:
+    """The value that a cell spells in JSON, or else the cell as it is."""
+    try:
+        return json.loads(value) if isinstance(value, str) else value
+    except ValueError, RecursionError:
+        return value

@@ -5,7 +5,6 @@ The result is for `tracekit.checks.isolation`.
 
 from __future__ import annotations
 
-import json
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
@@ -18,6 +17,7 @@ import numpy as np
 from tracekit.base.arrays import order_by
 from tracekit.base.words import as_int, shorten
 from tracekit.errors import TracekitError
+from tracekit.history.canonical import parse_value
 from tracekit.history.models import parse_model
 from tracekit.history.models.jepsen import Workload, workload_named
 from tracekit.history.operations import Outcome, operations_of
@@ -110,11 +110,7 @@ def _calls(trace: Trace) -> list[Call]:
 
 
 def _parsed(values: Column | None, row: int) -> Any:
-    value = values.at(row) if values else None
-    try:
-        return json.loads(value) if isinstance(value, str) else value
-    except ValueError, RecursionError:
-        return value
+    return parse_value(values.at(row) if values else None)
 
 
 def _with_steps(trace: Trace, steps: Mapping[int, MicroOpList]) -> Trace:

@@ -13,6 +13,7 @@ import pyarrow as pa
 
 from tracekit.errors import TracekitError
 from tracekit.trace.building.assemble import assemble
+from tracekit.trace.building.cell_types import CONVERSION_ERRORS
 from tracekit.trace.building.steps import micro_operation
 from tracekit.trace.columns import AnyColumn, from_arrow, supported
 from tracekit.trace.run import Run
@@ -103,7 +104,7 @@ class TraceBuilder:
     def _column(self, name: str, rows: list[int], values: list[Any], at: str) -> AnyColumn:
         try:
             array = _array(name, values)
-        except _CONVERSION_ERRORS:
+        except CONVERSION_ERRORS:
             raise self._column_error(name, rows, values, at) from None
         if len(rows) == self.count:
             return from_arrow(array)
@@ -125,7 +126,7 @@ class TraceBuilder:
             try:
                 _array(name, values[:middle])
                 good = middle
-            except _CONVERSION_ERRORS:
+            except CONVERSION_ERRORS:
                 bad = middle
 
         value = values[good]
@@ -147,10 +148,6 @@ class TraceBuilder:
                 "strings, record all of its values as strings; see tracekit explain trace-format"
             ),
         )
-
-
-_CONVERSION_ERRORS = (ValueError, TypeError, OverflowError, pa.ArrowException)
-"""What Arrow raises for values that it cannot put into a column."""
 
 
 def _array(name: str, values: list[Any]) -> pa.Array:

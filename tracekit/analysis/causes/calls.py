@@ -16,6 +16,7 @@ from tracekit.base.statements import Link, code_of
 from tracekit.checks.consistency.session_history import CAUSES
 from tracekit.english.calls import REGISTER_WRITES
 from tracekit.execution import Execution
+from tracekit.history.canonical import parse_value
 from tracekit.history.operations import Operations, Outcome
 from tracekit.history.sessions import READS
 from tracekit.inputs.recognize.mentions import MAX_LENGTH, token
@@ -261,11 +262,3 @@ def _having(values: Column | None, value: Any, among: Bool) -> Int64:
         return rows[values.array[rows] == value] if isinstance(value, int) else rows[:0]
     text = re.escape(json.dumps(value, ensure_ascii=False, separators=(",", ":"))[:MAX_LENGTH])
     return rows[matching(values.texts.take(values.array[rows]), rf"^{text}$|,{text}\]$")]
-
-
-def parse_value(value: Any) -> Any:
-    """The value that a cell spells in JSON, or else the cell as it is."""
-    try:
-        return json.loads(value) if isinstance(value, str) else value
-    except ValueError, RecursionError:
-        return value

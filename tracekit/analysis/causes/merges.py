@@ -11,9 +11,10 @@ from __future__ import annotations
 import json
 from decimal import Decimal, InvalidOperation
 
-from tracekit.analysis.causes.calls import Call, Miss, is_written, parse_value
+from tracekit.analysis.causes.calls import Call, Miss, is_written
 from tracekit.analysis.causes.sightings import Sighting
 from tracekit.execution import Execution
+from tracekit.history.canonical import parse_value
 
 
 def find_kept(one: Sighting, write: Call, miss: Miss, execution: Execution) -> str | None:

@@ -27,7 +27,8 @@ _PARSED_AS = {
     Type.FLOAT: pa.float64(),
     Type.BOOL: pa.bool_(),
 }
-_MISFITS = (ValueError, TypeError, OverflowError, pa.ArrowException)
+CONVERSION_ERRORS = (ValueError, TypeError, OverflowError, pa.ArrowException)
+"""What Arrow raises for values that it cannot put into a column."""
 _MEMBERS = {Type.VECTOR: Type.INT, Type.TEXTS: Type.TEXT}
 
 
@@ -41,13 +42,13 @@ def with_field_types(
         if field is not None:
             # Times may have lost their last digits, but two ids must not become one.
             may_be_rounded = name in FIELD or name.endswith("_ns")
-            with suppress(*_MISFITS):
+            with suppress(*CONVERSION_ERRORS):
                 converted[name] = _convert(column, field.type, may_be_rounded=may_be_rounded)
     return converted
 
 
 def _convert(column: AnyColumn, wanted: Type, *, may_be_rounded: bool = False) -> AnyColumn:
-    """Raises one of `_MISFITS` if a value would change."""
+    """Raises one of `CONVERSION_ERRORS` if a value would change."""
     if isinstance(column, ListColumn):
         if wanted not in _MEMBERS or not isinstance(column.items, Column):
             return column
@@ -124,7 +125,7 @@ def with_listed_clocks(
     for name in VECTORS:
         parts = {part: columns[part] for part in columns if part.startswith(f"{name}.")}
         column = columns.get(name)
-        with suppress(*_MISFITS):
+        with suppress(*CONVERSION_ERRORS):
             if parts and (column is None or not column.filled.any()):
                 clocks = _join_components(name, parts, _process_names(columns))
                 converted = {key: one for key, one in converted.items() if key not in parts}

@@ -14,9 +14,9 @@ from tracekit.analysis.parts.splitters.choosing import (
 from tracekit.base.arrays import Bool
 from tracekit.execution import Execution
 from tracekit.trace.trace import Trace, having
+from tracekit.vocabulary.partition import RECORDS
 
 FIELDS = columns("partition.*")
-RECORDS = ("partition.append", "partition.deliver")
 
 
 def _shared(chunk: Trace) -> Bool:
