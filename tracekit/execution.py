@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tracekit.base.immutable import public_value
 from tracekit.base.memory import ShortageError
@@ -33,9 +33,7 @@ from tracekit.trace.origins.excerpt import Mark, mark_of
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, require_trace, without_record_keys
 from tracekit.vocabulary import describe, find_field
-
-if TYPE_CHECKING:
-    from tracekit.base.arrays import Bool
+lazy from tracekit.base.arrays import Bool
 
 
 def transient[F: Callable[..., Any]](function: F) -> F:

@@ -11,13 +11,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cache
-from typing import TYPE_CHECKING
 
 from tracekit.base.plugins import installed, named
 from tracekit.errors import TracekitError, nearest
-
-if TYPE_CHECKING:
-    from tracekit.trace.trace import Trace
+lazy from tracekit.trace.trace import Trace
 
 NETWORKS = ("sync", "async", "partial-sync")
 TRANSPORTS = ("sim", "tcp")

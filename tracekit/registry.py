@@ -23,6 +23,8 @@ from tracekit.history.models.choice import MODELS, models
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.recognize.catalog import formats, plugged_formats
 from tracekit.trace.run import PROGRESS, names_check
+lazy from tracekit.monitors.loading import is_monitor, load
+lazy from tracekit.monitors.verdicts import as_check
 
 __all__ = [
     "Check", "Export", "Format", "check", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
@@ -124,9 +126,6 @@ def _plugged_checks() -> dict[str, Check]:
 
 
 def _adopt_check(name: str, offer: object) -> dict[str, Check]:
-    from tracekit.monitors.loading import is_monitor
-    from tracekit.monitors.verdicts import as_check
-
     if not re.fullmatch(r"[\w-]+\.[\w-]+", name):
         raise ValueError(f"a check's name must have the form FAMILY.RULE, not {name}")
     return named(name, as_check(name, offer) if is_monitor(offer) else offer, Check)
@@ -139,8 +138,6 @@ def monitor_checks(options: Options) -> dict[str, Check]:
     """
     if not options.monitors:
         return {}
-    from tracekit.monitors.loading import load
-
     return load(options.monitors)
 
 

@@ -17,6 +17,7 @@ from tracekit.base.field_order import accepts_old_order
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.base.statements import Link, code_of, facts_of
 from tracekit.base.words import Style, clean, plain, wrapped
+lazy from tracekit.english.headers import shorter_forms
 
 
 class Verdict(StrEnum):
@@ -517,8 +518,6 @@ def _format_steps(steps: Sequence[Step], blamed: str | None, width: int, style: 
 
 def _quotation(logged: str | None, width: int, lead: str = "") -> list[str]:
     """A line of the log. One that is too long for two lines loses its header, and then its end."""
-    from tracekit.english.headers import shorter_forms
-
     wrapper = textwrap.TextWrapper(max(width - 2, 20), break_on_hyphens=False, placeholder=" …")
     for form in shorter_forms(logged or ""):
         text = clean(lead + form)

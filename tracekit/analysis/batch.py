@@ -31,6 +31,13 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.workers import count_tasks, share
 from tracekit.registry import has_plugins
 from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.rechecks.continuations import Continuations, series_of_runs
+lazy from tracekit.analysis.rechecks.unused_templates import (
+    blame_template,
+    declares_all,
+    is_worth_reporting,
+    weigh_unused,
+)
 
 MIN_BRIEF = 20
 """With fewer runs, checking them briefly saves less than it costs to check some of them again."""
@@ -99,8 +106,6 @@ class Batch:
 
     def _hold_back(self, results: Results) -> Results:
         """Yields the results once one is worth reporting. If none is, blames an unused template."""
-        from tracekit.analysis.rechecks.unused_templates import blame_template, is_worth_reporting
-
         unused = self.analyst.unused_templates
         held_back = []
         for paths, full_result in results:
@@ -126,8 +131,6 @@ class Batch:
 
     def _check_with_series(self, runs: Runs, progress: whole.Progress | None) -> Results:
         """Checks each run, and then decides for each series whether its runs are really one."""
-        from tracekit.analysis.rechecks.continuations import Continuations, series_of_runs
-
         all_series = series_of_runs(runs, self.config)
         in_series = {member.path for series in all_series for member in series}
         if self.explains_few and len(runs) >= MIN_BRIEF and self.analyst.large is None:
@@ -211,8 +214,6 @@ class Batch:
         """Withdraws the verdicts that a template which matched nothing puts in doubt."""
         if not self.analyst.unused_templates:
             return result
-        from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_unused
-
         return weigh_unused(result, self.analyst.unused_templates, declares_all(trace))
 
     def _may_use_workers(self, traces: Sequence[Trace], settings: Sequence[Settings]) -> bool:

@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+lazy import tomllib
 
 from tracekit.base.line_options import as_lines
 from tracekit.base.nesting import parse_shallow
@@ -26,6 +27,9 @@ from tracekit.inputs.recognize.choose_reader import validate_choice
 from tracekit.inputs.settings import Settings
 from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.run import Run
+lazy from tracekit.analysis.ids.per import parse_per
+lazy from tracekit.analysis.ids.rules import name_rules
+lazy from tracekit.order.global_states.expressions import parse
 
 LISTS = (*REQUIREMENTS, "from", "line", "per")
 FLAGS = ("all", "complete", "join", "separate_tests")
@@ -100,8 +104,6 @@ def read_config(path: Path, trusted: bool = True) -> Config:
     TracekitError: TK340 if it is not TOML, TK341 for a wrong key or value, TK342 for code that is
         not trusted.
     """
-    import tomllib
-
     try:
         text = path.read_text("utf-8-sig")
         table = parse_shallow(tomllib.loads, text)
@@ -135,14 +137,9 @@ def validate_settings(settings: Settings) -> None:
     if settings.model and isinstance(settings.model, str):
         parse_model(settings.model)
     if expressions := (*settings.never, *settings.inevitable):
-        from tracekit.order.global_states.expressions import parse
-
         for expression in expressions:
             parse(expression)
     if settings.per or settings.rule:
-        from tracekit.analysis.ids.per import parse_per
-        from tracekit.analysis.ids.rules import name_rules
-
         name_rules(settings.rule)
         for per in settings.per:
             parse_per(per)

@@ -7,18 +7,25 @@ from __future__ import annotations
 
 import os
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+lazy import networkx as nx
+lazy import pandas as pd
+lazy from plotly.graph_objects import Figure
 
 from tracekit.analysis.result import RunResult
 from tracekit.base.ci_commands import defuse
-
-if TYPE_CHECKING:
-    import networkx as nx
-    import pandas as pd
-    from plotly.graph_objects import Figure
-
-    from tracekit.order.cuts import Cut
-    from tracekit.results import Violation
+lazy from tracekit.order.cuts import Cut
+lazy from tracekit.report.figures import frames, subjects
+lazy from tracekit.report.figures.diagram import Diagram
+lazy from tracekit.report.figures.linearization import linearization_frame
+lazy from tracekit.report.figures.scene import choose_scene
+lazy from tracekit.report.figures.subjects import find_snapshot, whole_run
+lazy from tracekit.report.html import write_report
+lazy from tracekit.report.html.charts import charts_by_name
+lazy from tracekit.report.notebook import data_frame, summary
+lazy from tracekit.report.terminal import headline, outline, render
+lazy from tracekit.results import Violation
 
 
 @dataclass(frozen=True, repr=False)
@@ -32,14 +39,10 @@ class Result(RunResult):
         """
         __tracebackhide__ = True
         if not self:
-            from tracekit.report.terminal import headline
-
             raise CheckFailed(f"{headline(self)}\n\n{self}", self)
 
     def to_pandas(self) -> pd.DataFrame:
         """A row per check, by name: verdict, required, violations, examined, summary, seconds."""
-        from tracekit.report.notebook import data_frame
-
         return data_frame(self)
 
     def events(self, which: Any = None) -> pd.DataFrame:
@@ -50,8 +53,6 @@ class Result(RunResult):
 
         which: the names or rows of some events, such as ``order.past("n1:41")``. Default: all.
         """
-        from tracekit.report.figures import frames
-
         return frames.events_frame(frames.trace_to_copy(self), which)
 
     def witness(self, violation: Violation | int | None = None) -> pd.DataFrame:
@@ -61,8 +62,6 @@ class Result(RunResult):
 
         violation: a violation, or its position in `violations`. Default: the first.
         """
-        from tracekit.report.figures import frames, subjects
-
         chosen = subjects.find_violation(self, violation)
         return frames.witness_frame(subjects.drawn_run(self).trace, chosen)
 
@@ -73,8 +72,6 @@ class Result(RunResult):
         that is not known is missing, and ``attrs["caveats"]`` says how the processes were lined
         up. A table has at most the 100 processes and the 100 keys that changed last.
         """
-        from tracekit.report.figures import frames, subjects
-
         return frames.state_frame(subjects.whole_run(self), at)
 
     def snapshot(self, id: int | str | None = None) -> Cut:
@@ -84,8 +81,6 @@ class Result(RunResult):
 
         Raises TracekitError TK320 if the run does not show when each process recorded its state.
         """
-        from tracekit.report.figures.subjects import find_snapshot
-
         return find_snapshot(self, id).to_cut(self.require_execution())
 
     def linearization(self, key: int | str | None = None) -> pd.DataFrame:
@@ -101,8 +96,6 @@ class Result(RunResult):
 
         Raises TracekitError TK320 if the key has no such order, or none is found within the budget.
         """
-        from tracekit.report.figures.linearization import linearization_frame
-
         return linearization_frame(self, key)
 
     def plot(
@@ -133,16 +126,11 @@ class Result(RunResult):
         TracekitError: TK241 for more than 2,000 events, and TK242 for none; TK310 for an unknown
             event; TK320 for another wrong argument.
         """
-        from tracekit.report.figures.diagram import Diagram
-        from tracekit.report.figures.scene import choose_scene
-
         scene = choose_scene(self, violation, around=around, where=where, cut=cut)
         return Diagram(scene, to_scale=to_scale).draw()
 
     def to_networkx(self, *, guesses: bool = False) -> nx.DiGraph[str]:
         """The happens-before graph of the named events. See `HappensBefore.to_networkx`."""
-        from tracekit.report.figures.subjects import whole_run
-
         return whole_run(self).happens_before.to_networkx(guesses=guesses)
 
     def charts(self) -> dict[str, Figure]:
@@ -151,9 +139,6 @@ class Result(RunResult):
         Their names are ``latency``, ``staleness``, ``messages``, ``progress``, ``offsets`` and
         ``drift``.
         """
-        from tracekit.report.figures.subjects import whole_run
-        from tracekit.report.html.charts import charts_by_name
-
         charts = charts_by_name(whole_run(self))
         for chart in charts.values():
             # The report's page sets its own margins, and Plotly's leave little room.
@@ -168,23 +153,15 @@ class Result(RunResult):
         lines: which original lines to list, as with ``--report-lines``: ``used``, ``all`` or
             ``none``.
         """
-        from tracekit.report.html import write_report
-
         write_report(self, self.require_execution(), path, lines=lines)
 
     def __str__(self) -> str:
-        from tracekit.report.terminal import render
-
         return defuse(render(self))
 
     def __repr__(self) -> str:
-        from tracekit.report.terminal import outline
-
         return outline(self)
 
     def _repr_html_(self) -> str:
-        from tracekit.report.notebook import summary
-
         return summary(self)
 
 

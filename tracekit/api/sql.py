@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Unpack
+from typing import Unpack
 
 from duckdb import DuckDBPyRelation
+lazy import pandas as pd
 
 from tracekit.api import Settings, execution_of, result_of
 from tracekit.api.result import Result
@@ -15,9 +16,6 @@ from tracekit.execution import Execution
 from tracekit.explain.queries import can_query_lines, query_lines, run_query
 from tracekit.inputs.find.paths import find_files
 from tracekit.inputs.whole.python_values import Source
-
-if TYPE_CHECKING:
-    import pandas as pd
 
 
 def sql(

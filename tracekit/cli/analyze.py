@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 from click.core import ParameterSource
@@ -30,11 +30,14 @@ from tracekit.cli.text import (
 )
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import with_lines
-
-if TYPE_CHECKING:
-    from tracekit.inputs.config import Config
-    from tracekit.report.ci.baseline import Baseline
-
+lazy from tracekit.analysis.analyst import Resources
+lazy from tracekit.analysis.config_file import find_config, read_config, validate_settings
+lazy from tracekit.cli.checking import check_files, check_followed
+lazy from tracekit.cli.follow import log_names
+lazy from tracekit.inputs.config import Config
+lazy from tracekit.inputs.find.paths import find_files
+lazy from tracekit.inputs.settings import Settings
+lazy from tracekit.report.ci.baseline import Baseline, read_baseline
 
 GROUPS = {
     "What to check": (
@@ -437,10 +440,6 @@ def command(
     fail a run.
     """
     elapsed = stopwatch()
-    from tracekit.analysis.analyst import Resources
-    from tracekit.cli.checking import check_files, check_followed
-    from tracekit.inputs.find.paths import find_files
-
     shown, files = split_outputs(outputs)
     if shown != "text":
         write_for_programs()
@@ -449,8 +448,6 @@ def command(
     delivery = Delivery(shown, files, known, update_baseline, verbose, elapsed)
 
     if follow:
-        from tracekit.cli.follow import log_names
-
         unusable = {
             "--report": report,
             "--engine": engine not in (None, "local"),
@@ -478,10 +475,6 @@ def command(
 
 
 def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Config:
-    from tracekit.analysis.config_file import find_config, read_config, validate_settings
-    from tracekit.inputs.config import Config
-    from tracekit.inputs.settings import Settings
-
     source = click.get_current_context().get_parameter_source
     given = {
         name: value
@@ -515,8 +508,6 @@ def _baseline(file: str | None, update: bool) -> Baseline | None:
                 help="add --baseline FILE",
             )
         return None
-    from tracekit.report.ci.baseline import read_baseline
-
     if update:
         writable(file, "--baseline")
     return read_baseline(Path(file), create=update)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import click
 
@@ -38,15 +38,19 @@ from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.provenance.guesses import DRAFT, guesses_among
 from tracekit.trace.run import PROGRESS
-
-if TYPE_CHECKING:
-    from tracekit.cli.unchecked import UncheckedLogs
-    from tracekit.execution import Execution
-    from tracekit.inputs.config import Config
-    from tracekit.inputs.find.paths import Files
-    from tracekit.inputs.read.language.mapping import MappingFile
-    from tracekit.report.ci.groups import RunGroup
-    from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.summary.unread import is_shown_as_table
+lazy from tracekit.cli.follow import followed, without_stories
+lazy from tracekit.cli.many_runs import show_runs
+lazy from tracekit.cli.unchecked import UncheckedLogs, are_logs
+lazy from tracekit.execution import Execution
+lazy from tracekit.inputs.config import Config
+lazy from tracekit.inputs.find.paths import Files
+lazy from tracekit.inputs.read.language.mapping import MappingFile
+lazy from tracekit.inputs.recognize.tables.advice import advise
+lazy from tracekit.inputs.recognize.tables.overview import survey_tables
+lazy from tracekit.report.ci.groups import RunGroup, find_test_failure
+lazy from tracekit.report.html import write_report
+lazy from tracekit.trace.trace import Trace
 
 
 class _Page(NamedTuple):
@@ -160,8 +164,6 @@ class _Output:
 
         groups: list[RunGroup] = []
         if self.are_many and has_results and self.delivery.has_text:
-            from tracekit.cli.many_runs import show_runs
-
             groups = show_runs(outcome, batch, self.delivery, self._is_fruitless)
         unchecked = self._show_unchecked(fruitless, batch.analyst, follows_groups=bool(groups))
 
@@ -191,8 +193,6 @@ class _Output:
         files = self.sources.paths
         unchecked = None
         if self.unknown_logs or fruitless:
-            from tracekit.cli.unchecked import UncheckedLogs
-
             unchecked = UncheckedLogs(files, fruitless, self.unknown_logs, analyst.unread_summary)
             if follows_groups:
                 self.delivery.log("")
@@ -209,8 +209,6 @@ class _Output:
         needs_reasons = self.delivery.verbose or result.asked or PROGRESS in result
         if needs_reasons or not is_fruitless_draft(result):
             return False
-        from tracekit.report.ci.groups import find_test_failure
-
         return not (self.are_many and find_test_failure(result))
 
 
@@ -220,8 +218,6 @@ def _write_report(
     outcome: Outcome,
     groups: Sequence[RunGroup],
 ) -> None:
-    from tracekit.report.html import write_report
-
     drawn = {id(page.result) for page in pages}
     undrawn = [run.name for run in outcome.runs if id(run.result) not in drawn]
     write_report(
@@ -246,9 +242,6 @@ def _select_unknown_logs(inputs: Inputs, sources: Files) -> dict[str, TracekitEr
     }
     if not errors:
         return {}
-    from tracekit.analysis.summary.unread import is_shown_as_table
-    from tracekit.cli.unchecked import are_logs
-
     files = [sources.paths[path] for path in errors]
     are_tables = any(is_shown_as_table(error, files) for error in errors.values())
     return errors if not are_tables and are_logs(files) else {}
@@ -258,8 +251,6 @@ def check_followed(
     logs: Sequence[str], config: Config, resources: Resources, state: str | None, delivery: Delivery
 ) -> int:
     """Follows logs until they end or a signal arrives, and returns the exit code."""
-    from tracekit.cli.follow import followed, without_stories
-
     with (
         limited_to(resources.memory),
         followed(logs, config, resources, state, delivery.shown, delivery.baseline) as result,
@@ -315,8 +306,6 @@ def _suggest_lines(
         if run.result.verdict is not Verdict.UNKNOWN or not accounts:
             continue
         from tracekit.inputs.recognize.suggestions import LogShapes
-        from tracekit.inputs.recognize.tables.advice import advise
-        from tracekit.inputs.recognize.tables.overview import survey_tables
 
         own = [files[path] for path in run.files if path in files]
         checked_nothing = all(

@@ -8,6 +8,12 @@ import click
 from click.shell_completion import CompletionItem
 
 from tracekit.inputs.recognize.choice import INFER, NATIVE
+lazy from tracekit import registry
+lazy from tracekit.base.pages.manual import MOVED, manual
+lazy from tracekit.checks.consistency.ladder import FAMILIES
+lazy from tracekit.history.models import choice
+lazy from tracekit.protocols import protocols
+lazy from tracekit.trace.run import PROGRESS
 
 Completion = Callable[[click.Context, click.Parameter, str], list[CompletionItem]]
 
@@ -28,45 +34,32 @@ def offer(names: Callable[[], Iterable[str]] = list, *, files: bool = False) -> 
 
 def checks() -> Iterable[str]:
     """The names of all checks."""
-    from tracekit import registry
-    from tracekit.trace.run import PROGRESS
-
     return [*registry.checks(), PROGRESS]
 
 
 def formats() -> Iterable[str]:
     """The names of all formats that can be read."""
-    from tracekit import registry
-
     return [NATIVE.name, INFER.name, *registry.formats()]
 
 
 def exports() -> Iterable[str]:
     """The names of all formats that can be written."""
-    from tracekit import registry
-
     return registry.exports()
 
 
 def models() -> Iterable[str]:
     """The names of all models of objects."""
-    from tracekit.history.models import choice
-
     return choice.models()
 
 
 def consistency() -> Iterable[str]:
     """The names of all consistency models."""
-    from tracekit.checks.consistency.ladder import FAMILIES
-
     return [name.partition(".")[2] for name in checks() if name.partition(".")[0] in FAMILIES]
 
 
 def pages() -> Iterable[str]:
     """Every topic that ``tracekit explain`` knows."""
     from tracekit.base.pages import pages
-    from tracekit.base.pages.manual import MOVED, manual
-    from tracekit.protocols import protocols
 
     named = [
         *checks(),

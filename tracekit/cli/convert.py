@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
+lazy import numpy as np
 
 from tracekit.base import shell
 from tracekit.cli.completion import exports, offer
@@ -15,11 +15,24 @@ from tracekit.cli.reading_options import from_option, line_option, order_option,
 from tracekit.cli.text import read_one, status
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.recognize.choice import Choice, corrections_of, with_lines
-
-if TYPE_CHECKING:
-    from tracekit.base.arrays import Rows
-    from tracekit.exports.export import Export
-    from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.converting.converted_drafts import with_suspicions
+lazy from tracekit.analysis.converting.saved_drafts import write_mapping
+lazy from tracekit.analysis.converting.skipped_logs import with_skipped_logs
+lazy from tracekit.base.arrays import Rows
+lazy from tracekit.base.statements import facts_of
+lazy from tracekit.base.words import clean, count
+lazy from tracekit.cli.show import row_of
+lazy from tracekit.execution import Execution
+lazy from tracekit.exports.export import Export
+lazy from tracekit.inputs.find.paths import find_files
+lazy from tracekit.inputs.open.text import head_of
+lazy from tracekit.inputs.read.mappings.guessing import with_open_questions
+lazy from tracekit.inputs.recognize.detection import own_reader
+lazy from tracekit.order.global_states.selection import events_where
+lazy from tracekit.report.lanes import neighbourhood
+lazy from tracekit.trace.damage.repetitions import declare_repeats
+lazy from tracekit.trace.files.output import require_replaceable
+lazy from tracekit.trace.trace import Trace
 
 
 @click.command(
@@ -102,11 +115,6 @@ def command(
     Several inputs are joined as the logs of one run. The command prints what the output format
     cannot store.
     """
-    from tracekit.base.statements import facts_of
-    from tracekit.base.words import clean, count
-    from tracekit.trace.damage.repetitions import declare_repeats
-    from tracekit.trace.files.output import require_replaceable
-
     if infer:
         _print_draft(sources, corrections_of(with_lines((), lines)))
         return
@@ -130,13 +138,8 @@ def command(
     if repeats:
         trace = declare_repeats(trace, repeats)
     if trace.notes:
-        from tracekit.analysis.converting.skipped_logs import with_skipped_logs
-
         trace = with_skipped_logs(trace)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
-        from tracekit.analysis.converting.converted_drafts import with_suspicions
-        from tracekit.inputs.read.mappings.guessing import with_open_questions
-
         trace, suspicions = with_suspicions(trace)
         trace, questions = with_open_questions(trace)
         for question in dict.fromkeys([*suspicions, *questions]):
@@ -159,12 +162,6 @@ def command(
 
 
 def _print_draft(sources: tuple[str, ...], corrections: tuple[str, ...]) -> None:
-    from tracekit.analysis.converting.saved_drafts import write_mapping
-    from tracekit.base.words import clean
-    from tracekit.inputs.find.paths import find_files
-    from tracekit.inputs.open.text import head_of
-    from tracekit.inputs.recognize.detection import own_reader
-
     files = find_files(sources)
     for error in files.errors.values():
         raise error
@@ -184,13 +181,6 @@ def _print_draft(sources: tuple[str, ...], corrections: tuple[str, ...]) -> None
 
 def _window(trace: Trace, where: str, around: str | None) -> Rows:
     """The rows to show in a diagram."""
-    import numpy as np
-
-    from tracekit.cli.show import row_of
-    from tracekit.execution import Execution
-    from tracekit.order.global_states.selection import events_where
-    from tracekit.report.lanes import neighbourhood
-
     if around:
         execution = Execution(trace)
         return np.array(neighbourhood(execution, row_of(execution, around)), np.int64)

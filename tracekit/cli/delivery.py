@@ -8,19 +8,23 @@ from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from tracekit.base.words import clean, count
 from tracekit.cli.output import emit
 from tracekit.cli.text import style, width, writable
 from tracekit.errors import TracekitError
-
-if TYPE_CHECKING:
-    from tracekit.inputs.config import Config
-    from tracekit.report.ci.baseline import Baseline
-    from tracekit.report.ci.groups import RunGroup
-    from tracekit.report.ci.outcome import CheckedRun, Outcome
-    from tracekit.trace.files.kinds import FileKind
+lazy from tracekit.inputs.config import Config
+lazy from tracekit.report.ci.baseline import Baseline
+lazy from tracekit.report.ci.github import append_summary
+lazy from tracekit.report.ci.groups import RunGroup
+lazy from tracekit.report.ci.log import describe_run, summarize, summarize_groups
+lazy from tracekit.report.ci.outcome import CheckedRun, Outcome
+lazy from tracekit.report.ci.outputs import RENDERERS
+lazy from tracekit.report.html.scripts import PLOTLY, SCRIPT, STYLE
+lazy from tracekit.trace.files import kinds
+lazy from tracekit.trace.files.kinds import FileKind
+lazy from tracekit.trace.files.output import same_file, write_whole
 
 OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
 LOGS = ("text", "github")
@@ -45,13 +49,9 @@ class Report(NamedTuple):
 
     def list_files(self) -> list[OutputFile]:
         """Returns the page, and those of its assets that exist already."""
-        from tracekit.trace.files import kinds
-
         files = [OutputFile("--report", self.path, kinds.REPORT)]
         if self.assets is None:
             return files
-        from tracekit.report.html.scripts import PLOTLY, SCRIPT, STYLE
-
         paths = [Path(self.assets, name) for name in (STYLE, SCRIPT, PLOTLY)]
         existing = filter(Path.is_file, paths)
         return files + [OutputFile("--assets", str(path), kinds.ASSET) for path in existing]
@@ -93,8 +93,6 @@ class Delivery(NamedTuple):
 
         That is an input, another output, or a file of another kind.
         """
-        from tracekit.trace.files.output import same_file
-
         sources = {str(config.path), *inputs}
         for path in inputs:
             sources.update(config.settings(path).files)
@@ -124,8 +122,6 @@ class Delivery(NamedTuple):
 
     def show_run(self, run: CheckedRun, among: int) -> None:
         """Prints the findings of one run, which is one of `among`."""
-        from tracekit.report.ci.log import describe_run
-
         if self.has_text:
             self.log(describe_run(run, among, style, self.verbose, width()))
 
@@ -133,8 +129,6 @@ class Delivery(NamedTuple):
         self, outcome: Outcome, report: str | None, groups: Sequence[RunGroup] = ()
     ) -> None:
         """Prints the end of the log. The groups are given if they have been shown."""
-        from tracekit.report.ci.log import summarize, summarize_groups
-
         if self.has_text:
             describe = partial(summarize_groups, groups) if groups else summarize
             self.log(describe(outcome, style, self.verbose, width(), report, self.elapsed()))
@@ -217,9 +211,6 @@ def warn(text: str) -> None:
 def _print(outcome: Outcome, shown: str) -> None:
     if shown == "text":
         return
-    from tracekit.report.ci.github import append_summary
-    from tracekit.report.ci.outputs import RENDERERS
-
     if text := RENDERERS[shown](outcome):
         emit(text, format=shown)
     summary_file = os.environ.get("GITHUB_STEP_SUMMARY")
@@ -231,15 +222,10 @@ def _print(outcome: Outcome, shown: str) -> None:
 
 
 def _kind_of(format: str) -> FileKind:
-    from tracekit.trace.files import kinds
-
     others = {"junit": kinds.JUNIT, "sarif": kinds.SARIF, "gitlab": kinds.GITLAB}
     return others.get(format, kinds.RESULT)
 
 
 def _write(outcome: Outcome, name: str, path: str) -> None:
-    from tracekit.report.ci.outputs import RENDERERS
-    from tracekit.trace.files.output import write_whole
-
     text = RENDERERS[name](outcome) + "\n"
     write_whole(path, lambda file: file.write(text.encode()), _kind_of(name), f"the {name} report")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -13,10 +12,12 @@ from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one, status, width, writable
 from tracekit.inputs.recognize.choice import Choice, with_lines
 from tracekit.trace.files import kinds
-
-if TYPE_CHECKING:
-    from tracekit.report.divergence import Divergence
-    from tracekit.results import WitnessEvent
+lazy from tracekit.analysis.whole import analyze
+lazy from tracekit.base.words import clean, count, wrapped
+lazy from tracekit.execution import Execution
+lazy from tracekit.report.divergence import Divergence
+lazy from tracekit.report.html.page import write_difference
+lazy from tracekit.results import WitnessEvent
 
 SHOWN_PROCESSES = 12
 
@@ -46,9 +47,6 @@ def command(
     Events are compared by their content, not by their times. The common prefix is a consistent cut
     of both runs, so it includes the causes of all its events.
     """
-    from tracekit.execution import Execution
-    from tracekit.report.divergence import Divergence
-
     if report:
         writable(report, "--report", kinds.REPORT)
     names = (
@@ -60,9 +58,6 @@ def command(
     divergence = Divergence((first, second), names)
     emit(_text(divergence))
     if report:
-        from tracekit.analysis.whole import analyze
-        from tracekit.report.html.page import write_difference
-
         with status("writing the report"):
             write_difference(divergence, [analyze(run) for run in divergence.runs], report)
     emit(f"\nHTML report: {report or '--report diff.html'}")
@@ -70,8 +65,6 @@ def command(
 
 
 def _text(divergence: Divergence) -> str:
-    from tracekit.base.words import clean, count, wrapped
-
     lines = wrapped(clean(divergence.headline), width())
     if divergence.first is None:
         return "\n".join(lines)

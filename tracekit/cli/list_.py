@@ -9,6 +9,14 @@ import click
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.output import emit
 from tracekit.cli.text import style
+lazy from tracekit.base.words import as_json
+lazy from tracekit.history.models.choice import models
+lazy from tracekit.inputs.find.samples import GROUPS, samples
+lazy from tracekit.inputs.recognize.catalog import formats
+lazy from tracekit.protocols import protocols
+lazy from tracekit.registry import checks
+lazy from tracekit.report.headline import PROGRESS_RULE
+lazy from tracekit.trace.run import PROGRESS
 
 NATIVE = {
     "name": "parquet",
@@ -39,8 +47,6 @@ def command(what: str, output: str) -> None:
 
     Other commands accept a sample's name in place of a file.
     """
-    from tracekit.base.words import as_json
-
     entries = _LISTS[what]()
     if output == "json":
         write_for_programs()
@@ -57,8 +63,6 @@ def command(what: str, output: str) -> None:
 def _groups(what: str, entries: list[dict[str, Any]]) -> dict[str, list[dict[str, Any]]]:
     if what != "samples":
         return {"": entries}
-    from tracekit.inputs.find.samples import GROUPS
-
     return {title: [entry for entry in entries if entry["group"] == title] for title in GROUPS}
 
 
@@ -76,10 +80,6 @@ def _print_entries(entries: list[dict[str, Any]], indent: str) -> None:
 
 
 def _checks() -> list[dict[str, Any]]:
-    from tracekit.registry import checks
-    from tracekit.report.headline import PROGRESS_RULE
-    from tracekit.trace.run import PROGRESS
-
     progress = {
         "name": PROGRESS,
         "summary": PROGRESS_RULE,
@@ -103,8 +103,6 @@ def _checks() -> list[dict[str, Any]]:
 
 
 def _formats() -> list[dict[str, Any]]:
-    from tracekit.inputs.recognize.catalog import formats
-
     return [
         dict(NATIVE),
         *({"name": f.name, "summary": f.summary, "example": f.example} for f in formats().values()),
@@ -112,8 +110,6 @@ def _formats() -> list[dict[str, Any]]:
 
 
 def _protocols() -> list[dict[str, Any]]:
-    from tracekit.protocols import protocols
-
     return [
         {
             "name": p.name,
@@ -130,8 +126,6 @@ def _protocols() -> list[dict[str, Any]]:
 
 
 def _models() -> list[dict[str, Any]]:
-    from tracekit.history.models.choice import models
-
     return [
         {
             "name": m.name,
@@ -148,8 +142,6 @@ def _models() -> list[dict[str, Any]]:
 
 
 def _samples() -> list[dict[str, Any]]:
-    from tracekit.inputs.find.samples import samples
-
     return samples()
 
 

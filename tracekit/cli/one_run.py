@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 from click.core import ParameterSource
@@ -12,15 +12,12 @@ from tracekit.base.words import clean
 from tracekit.cli import analyze
 from tracekit.cli.output import emit
 from tracekit.cli.text import avoid_pandas_import, read_with_progress
-
-if TYPE_CHECKING:
-    from tracekit.inputs.config import Config
-    from tracekit.inputs.find.paths import Files
-    from tracekit.inputs.settings import Settings
-    from tracekit.inputs.whole.one_file import Reader
-    from tracekit.inputs.whole.runs import Inputs
-    from tracekit.trace.trace import Trace
-
+lazy from tracekit.inputs.config import Config
+lazy from tracekit.inputs.find.paths import Files
+lazy from tracekit.inputs.settings import Settings
+lazy from tracekit.inputs.whole.one_file import Reader
+lazy from tracekit.inputs.whole.runs import Inputs
+lazy from tracekit.trace.trace import Trace
 
 SHARED = (
     "check", "never", "inevitable", "monitor", "from_", "model", "expect", "causality", "skew", "budget", "complete",

@@ -13,6 +13,9 @@ import click
 
 from tracekit.base import shell
 from tracekit.errors import TracekitError
+lazy from tracekit.cli.completion import consistency
+lazy from tracekit.history.level_names import own_name
+lazy from tracekit.history.models.choice import models
 
 COMMANDS = {
     "report": "analyze",
@@ -99,8 +102,6 @@ def _list_options(arguments: Sequence[str]) -> list[tuple[str, str]]:
 
 def _translate(option: str, value: str) -> tuple[str, str] | None:
     """Returns the option and the value of `tracekit analyze` that do what these suggest."""
-    from tracekit.history.models.choice import models
-
     suffix = PurePath(value).suffix.lower()
     is_page = suffix in (".html", ".htm")
     format_name, _, file = value.partition("=")
@@ -118,7 +119,4 @@ def _translate(option: str, value: str) -> tuple[str, str] | None:
 
 
 def _can_be_expected(name: str) -> bool:
-    from tracekit.cli.completion import consistency
-    from tracekit.history.level_names import own_name
-
     return own_name(name) in consistency()

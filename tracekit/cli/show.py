@@ -6,7 +6,10 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import webbrowser
+lazy from threading import Thread
+lazy from urllib.parse import quote
 
 import click
 
@@ -20,11 +23,26 @@ from tracekit.cli.reading_options import BRIEF_READING
 from tracekit.cli.text import read_one, status, style, width
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice, as_options, with_lines
-
-if TYPE_CHECKING:
-    from tracekit.execution import Execution
-    from tracekit.order.predicates import Detection
-    from tracekit.results import Violation
+lazy from tracekit.analysis.causes import with_server_events
+lazy from tracekit.analysis.whole import analyze, title
+lazy from tracekit.base.words import clean, count, listed, wrapped
+lazy from tracekit.execution import Execution, Options
+lazy from tracekit.explain.why import explain
+lazy from tracekit.order.cuts import unjoined
+lazy from tracekit.order.global_states.expressions import fields_of, parse
+lazy from tracekit.order.global_states.selection import events_where
+lazy from tracekit.order.predicates import Detection, possibly
+lazy from tracekit.report.explanation import explanation_text
+lazy from tracekit.report.html.axis import Numbering
+lazy from tracekit.report.html.data import Report
+lazy from tracekit.report.html.server import ReportServer
+lazy from tracekit.report.lanes import describe_links, lanes, neighbourhood
+lazy from tracekit.report.listing import listing
+lazy from tracekit.report.overview import overview
+lazy from tracekit.report.state.caveats import describe_caveats
+lazy from tracekit.report.state.text import format_state
+lazy from tracekit.results import Violation
+lazy from tracekit.trace.schema import NEMESIS
 
 SHOWN_PROCESSES = 40
 """The most processes whose state is printed."""
@@ -148,9 +166,6 @@ def command(
     Of the options that this command shares with `tracekit analyze`, all except --line, --from,
     --skew and --budget require --why. Only --why reads the configuration file.
     """
-    from tracekit.execution import Execution, Options
-    from tracekit.order.predicates import possibly
-
     if at is not None and any(
         question is not None for question in (around, why, where, expression)
     ):
@@ -199,11 +214,6 @@ def command(
 def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int:
     """Prints why the response at an event is allowed, and returns the exit code."""
     from tracekit.analysis.analyst import check_whole
-    from tracekit.base.words import wrapped
-    from tracekit.execution import Execution
-    from tracekit.explain.why import explain
-    from tracekit.report.explanation import explanation_text
-    from tracekit.report.lanes import describe_links
 
     trace, settings = read_with_settings(sources, options)
     execution = Execution(trace, settings.options)
@@ -235,10 +245,6 @@ def _list_involved(execution: Execution, row: int, violation: Violation | None) 
 
 
 def _overview(execution: Execution, paths: Sequence[str], choices: Sequence[Choice]) -> str:
-    from tracekit.analysis.whole import title
-    from tracekit.base.words import clean, count
-    from tracekit.report.overview import overview
-
     trace = execution.trace
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""
     head = (
@@ -259,9 +265,6 @@ def _overview(execution: Execution, paths: Sequence[str], choices: Sequence[Choi
 
 
 def _around(execution: Execution, event: str) -> str:
-    from tracekit.base.words import clean, count, wrapped
-    from tracekit.report.lanes import lanes, neighbourhood
-
     trace = execution.trace
     order = execution.happens_before
     row = row_of(execution, event)
@@ -297,12 +300,6 @@ def _around(execution: Execution, event: str) -> str:
 
 
 def _state_at(execution: Execution, event: str) -> str:
-    from tracekit.analysis.causes import with_server_events
-    from tracekit.base.words import clean
-    from tracekit.report.html.axis import Numbering
-    from tracekit.report.state.caveats import describe_caveats
-    from tracekit.report.state.text import format_state
-
     execution = with_server_events(execution, ())
     row = row_of(execution, event, "--at")
     place = execution.trace.source(row)
@@ -314,10 +311,6 @@ def _state_at(execution: Execution, event: str) -> str:
 
 
 def _matching_events(execution: Execution, expression: str) -> str:
-    from tracekit.base.words import clean, count, listed
-    from tracekit.order.global_states.selection import events_where
-    from tracekit.report.listing import listing
-
     trace = execution.trace
     rows, unseen = events_where(trace, expression)
     if not len(rows):
@@ -332,11 +325,6 @@ def _matching_events(execution: Execution, expression: str) -> str:
 
 
 def _state(execution: Execution, expression: str, found: Detection) -> str:
-    from tracekit.base.words import clean, count
-    from tracekit.order.cuts import unjoined
-    from tracekit.order.global_states.expressions import fields_of, parse
-    from tracekit.trace.schema import NEMESIS
-
     lines = [clean(expression), ""]
     if found.answer is None:
         lines += [f"UNKNOWN       {found.reason}"]
@@ -394,15 +382,6 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
 
 def _serve(execution: Execution, event: str | None, option: str) -> None:
     """Analyzes, and serves the page until Ctrl-C."""
-    import webbrowser
-    from threading import Thread
-    from urllib.parse import quote
-
-    from tracekit.analysis.causes import with_server_events
-    from tracekit.analysis.whole import analyze
-    from tracekit.report.html.data import Report
-    from tracekit.report.html.server import ReportServer
-
     view = ""
     if event is not None:
         drawn = with_server_events(execution, ())

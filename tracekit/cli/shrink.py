@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -16,9 +16,10 @@ from tracekit.cli.one_run import read_with_settings, run_options
 from tracekit.cli.output import emit
 from tracekit.cli.reading_options import BRIEF_READING
 from tracekit.cli.text import PROGRESS_DELAY_S, stages, width, writable
-
-if TYPE_CHECKING:
-    from tracekit.explain.shrinking import Excerpt
+lazy from tracekit.execution import Execution
+lazy from tracekit.explain.shrinking import Excerpt
+lazy from tracekit.explain.shrinking.excerpt import excerpt_of, format_of
+lazy from tracekit.registry import exports
 
 BRIEF = Brief(
     about=(
@@ -82,10 +83,6 @@ def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: An
     --budget also limits the shrinking itself. If you press Ctrl-C while it shrinks, tracekit writes
     the smallest excerpt found so far.
     """
-    from tracekit.execution import Execution
-    from tracekit.explain.shrinking.excerpt import excerpt_of, format_of
-    from tracekit.registry import exports
-
     export = exports()[format_of(Path(output))]
     writable(output, "--output", export.kind)
     trace, settings = read_with_settings(traces, options, output)

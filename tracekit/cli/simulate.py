@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -14,27 +14,29 @@ from tracekit.cli.output import emit
 from tracekit.cli.text import progress, status, writable
 from tracekit.errors import TracekitError
 from tracekit.trace.files import kinds
-
-if TYPE_CHECKING:
-    from tracekit.analysis.result import RunResult
-    from tracekit.protocols import Protocol, Simulation
-    from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.result import RunResult
+lazy from tracekit.api.own_protocols import choose_protocol
+lazy from tracekit.api.simulate import try_seeds
+lazy from tracekit.protocols import (
+    MAX_NODES,
+    Protocol,
+    Simulation,
+    find_protocol,
+    parse_faults,
+    protocols,
+)
+lazy from tracekit.trace.parquet import write_parquet
+lazy from tracekit.trace.trace import Trace
 
 
 class Protocols(click.Group):
     """Every installed protocol is a command, and so is a user's file."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        from tracekit.protocols import protocols
-
         return list(protocols())
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        from tracekit.protocols import protocols
-
         if names_file(cmd_name) and not ctx.resilient_parsing:  # Completion must not run the file.
-            from tracekit.api.own_protocols import choose_protocol
-
             return _command(choose_protocol(cmd_name))
         chosen = protocols().get(cmd_name)
         return None if chosen is None else _command(chosen)
@@ -42,8 +44,6 @@ class Protocols(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        from tracekit.protocols import find_protocol
-
         if not args[0].startswith("-") and not names_file(args[0]):
             find_protocol(args[0])  # Its error suggests similar names.
         return super().resolve_command(ctx, args)
@@ -71,8 +71,6 @@ def command() -> None:
 
 def _command(protocol: Protocol) -> click.Command:
     """The protocol's own command."""
-    from tracekit.protocols import MAX_NODES
-
     options: list[click.Parameter] = [
         click.Option(
             ["--nodes"],
@@ -241,8 +239,6 @@ def _schedules(protocol: Protocol) -> str:
 def _run(
     protocol: Protocol, faults: str | None, runs: int | None, output: str, **values: Any
 ) -> int:
-    from tracekit.protocols import Simulation, parse_faults
-
     if not output.endswith(".parquet"):
         raise TracekitError(
             "TK411",
@@ -271,8 +267,6 @@ def _run(
 
 
 def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
-    from tracekit.trace.parquet import write_parquet
-
     with progress(f"simulating {protocol.name}") as advance:
         trace = protocol.simulate(simulation, advance)
     write_parquet(trace, output)
@@ -287,9 +281,6 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
 
     Writes that run, or else the last one.
     """
-    from tracekit.api.simulate import try_seeds
-    from tracekit.trace.parquet import write_parquet
-
     with status(f"{protocol.name}: {runs} runs") as say:
         for search in try_seeds(protocol, simulation, runs):
             so_far = f"{protocol.name}: {search.runs} of {runs} runs, {search.events:,} events"

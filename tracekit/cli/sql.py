@@ -7,9 +7,12 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 import click
+lazy import pyarrow as pa
+lazy import pyarrow.compute as pc
+lazy from duckdb import DuckDBPyRelation
 
 from tracekit.base.words import clean, clean_json, count
 from tracekit.cli.completion import checks, consistency, models, offer
@@ -19,14 +22,12 @@ from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice, with_lines
-
-if TYPE_CHECKING:
-    import pyarrow as pa
-    from duckdb import DuckDBPyRelation
-
-    from tracekit.api import Settings
-    from tracekit.inputs.find.paths import Files
-    from tracekit.inputs.whole.runs import Inputs
+lazy from tracekit.api import KEYWORDS, Settings
+lazy from tracekit.api.sql import query_source
+lazy from tracekit.base.spreadsheet import escape
+lazy from tracekit.explain.queries import can_query_lines, query_lines
+lazy from tracekit.inputs.find.paths import Files
+lazy from tracekit.inputs.whole.runs import Inputs
 
 # The most rows shown in a table, and the number of rows written at a time.
 SHOWN = 100
@@ -112,8 +113,6 @@ def command(
     """
     if not traces or not query.strip():
         raise click.UsageError('Give a trace and a query: tracekit sql run.parquet "show tables"')
-    from tracekit.api import KEYWORDS
-
     if output != "table":
         write_for_programs()
     is_terminal = sys.stdout.isatty()
@@ -132,8 +131,6 @@ def command(
 def _query(
     sources: tuple[str, ...], choices: Sequence[Choice], query: str, settings: Settings
 ) -> AbstractContextManager[DuckDBPyRelation]:
-    from tracekit.api.sql import query_source
-    from tracekit.explain.queries import can_query_lines, query_lines
     from tracekit.inputs.whole.runs import read_runs
 
     given: list[Files] = []  # A pipe can be read only once.
@@ -172,8 +169,6 @@ def _table(answer: DuckDBPyRelation) -> Iterator[str]:
 
 
 def _csv(answer: DuckDBPyRelation) -> Iterator[str]:
-    import pyarrow as pa
-
     batches = answer.project(AS_TEXT).to_arrow_table().to_batches(BATCH)
     yield _csv_lines([pa.array([name]) for name in answer.columns])
     for batch in batches:
@@ -181,10 +176,6 @@ def _csv(answer: DuckDBPyRelation) -> Iterator[str]:
 
 
 def _csv_lines(columns: Sequence[pa.Array]) -> str:
-    import pyarrow.compute as pc
-
-    from tracekit.base.spreadsheet import escape
-
     # A spreadsheet may split at semicolons and tabs too. An empty line would not count as a row.
     # A line that starts with two colons would be a command to GitHub.
     needs_quotes = r'[",;\t\r\n]|^[\s\pZ]*::[a-zA-Z]' + ("" if len(columns) > 1 else "|^$")

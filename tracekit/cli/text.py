@@ -13,9 +13,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
+lazy import pyarrow as pa
+lazy from rich.console import Console
+lazy from rich.progress import Progress, SpinnerColumn
 
 from tracekit.base.ci_commands import defuse
 from tracekit.base.signals import handling
@@ -24,11 +27,16 @@ from tracekit.base.words import clean, parse_duration, parse_size
 from tracekit.cli.output import emit
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice
-
-if TYPE_CHECKING:
-    from tracekit.inputs.whole.runs import Inputs
-    from tracekit.trace.files.kinds import FileKind
-    from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.find.paths import stored_history
+lazy from tracekit.inputs.recognize.drafting import how_to_save
+lazy from tracekit.inputs.settings import Settings
+lazy from tracekit.inputs.whole.one_file import read_file
+lazy from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
+lazy from tracekit.inputs.whole.workers import watching_tasks
+lazy from tracekit.trace.files.kinds import FileKind
+lazy from tracekit.trace.files.output import is_device, require_replaceable
+lazy from tracekit.trace.provenance.accounts import DRAFTED
+lazy from tracekit.trace.trace import Trace
 
 COLOURS = {
     "violated": "red",
@@ -129,8 +137,6 @@ def stages(delay_s: float = STAGES_DELAY_S) -> Iterator[Callable[[str, int, int]
 @contextmanager
 def stages_and_tasks() -> Iterator[Callable[[str, int, int], None]]:
     """Does what `stages` does, and also shows how many files are read or runs are checked."""
-    from tracekit.inputs.whole.workers import watching_tasks
-
     with _displaying(STAGES_DELAY_S) as display, watching_tasks(display.count):
         yield display.advance
 
@@ -203,9 +209,6 @@ class _Bar:
             self._draw(restart=True)
 
     def _draw(self, restart: bool) -> None:
-        from rich.console import Console
-        from rich.progress import Progress, SpinnerColumn
-
         what, done, total = self.stage
         description = _as_markup(what)
         if not restart:
@@ -337,8 +340,6 @@ def status(what: str) -> Iterator[Callable[[str], None]]:
     if not sys.stderr.isatty():
         yield lambda text: None
         return
-    from rich.console import Console
-
     with Console(stderr=True).status(_as_markup(what)) as shown:
         yield lambda text: shown.update(_as_markup(text))
 
@@ -353,8 +354,6 @@ def writable(path: str, option: str, kind: FileKind | None = None) -> None:
     TracekitError: TK109 if its folder is missing or not writable, TK305 if it would replace a file
         of another kind.
     """
-    from tracekit.trace.files.output import is_device, require_replaceable
-
     folder = Path(path).absolute().parent
     if not folder.is_dir():
         obstacle = f"the folder {folder} does not exist"
@@ -385,8 +384,6 @@ def avoid_pandas_import() -> None:
 
     No array here has a pandas type. pandas can still be imported later.
     """
-    import pyarrow as pa
-
     refuses = _NoPandas()
     sys.meta_path.insert(0, refuses)
     try:
@@ -397,8 +394,6 @@ def avoid_pandas_import() -> None:
 
 def read_with_progress(path: Path, choices: Sequence[Choice]) -> list[Trace]:
     """The executions in a file, with a progress bar."""
-    from tracekit.inputs.whole.one_file import read_file
-
     with progress(f"reading {path.name}") as advance:
         return read_file(path, choices, advance)
 
@@ -414,11 +409,6 @@ def read_one(
 
     See `read_run` for `gather`, and for the errors.
     """
-    from tracekit.inputs.find.paths import stored_history
-    from tracekit.inputs.recognize.drafting import how_to_save
-    from tracekit.inputs.settings import Settings
-    from tracekit.inputs.whole.runs import read_run, read_runs
-    from tracekit.trace.provenance.accounts import DRAFTED
 
     def note(line: str) -> None:
         emit(clean(line), err=True)

@@ -5,14 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import field
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from tracekit.base.arrays import Rows
 from tracekit.base.immutable import immutable_value
 from tracekit.trace.trace import Trace
-
-if TYPE_CHECKING:
-    from tracekit.trace.files.kinds import FileKind
+lazy from tracekit.trace.files.kinds import FileKind
 
 
 @immutable_value

@@ -25,6 +25,7 @@ from tracekit.kernels.edn.values import TEXT
 from tracekit.kernels.engine import COMPILE_FROM, kernels
 from tracekit.kernels.json import json_values
 from tracekit.trace.columns import AnyColumn, Column, matching
+lazy from tracekit.trace.values.whole_numbers import set_spelling_aside
 
 PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'
 """Matches strings that are canonical, if they are JSON at all: lists of integers and of strings
@@ -57,8 +58,6 @@ def value_columns(value: AnyColumn, *, as_integers: bool = False) -> Mapping[str
     """
     if not isinstance(value, Column) or not has_unusual_numbers(value):
         return {"value": value}
-    from tracekit.trace.values.whole_numbers import set_spelling_aside
-
     return set_spelling_aside(value, as_integers=as_integers)
 
 

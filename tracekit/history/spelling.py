@@ -15,6 +15,7 @@ from tracekit.history.models import MODELS, Model
 from tracekit.history.models.jepsen import workload_named
 from tracekit.trace.columns import ListColumn, matching, numbers_of
 from tracekit.trace.trace import VALUE_SPELLING, Trace
+lazy from tracekit.history.numerals import settle_numerals
 
 NUMERIC_MODELS = ("bank", "counter", "monotonic", "priority-queue")
 
@@ -36,8 +37,6 @@ def settle_values(trace: Trace, model: str | Model | None) -> Trace:
         map(has_unusual_numbers, (trace.get("value"), members.get("value")))
     ):
         return trace
-    from tracekit.history.numerals import settle_numerals
-
     return settle_numerals(
         trace, are_numbers=_is_users_own(model) or str(model).startswith(NUMERIC_MODELS)
     )

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import field, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.usercode import names_file, split_name
@@ -20,10 +20,8 @@ from tracekit.trace.origins.subjects import EXPECTS_STORE
 from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.run import PROGRESS, Run
 from tracekit.trace.trace import Trace
-
-if TYPE_CHECKING:
-    from tracekit.history.models.model import Model
-    from tracekit.monitors.loading import MonitorSource
+lazy from tracekit.history.models.model import Model
+lazy from tracekit.monitors.loading import MonitorSource
 
 QUEUE_MODELS = ("queue", "bag", "total-queue", "unique-ids")
 

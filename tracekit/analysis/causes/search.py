@@ -18,6 +18,8 @@ from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
 from tracekit.results import Cause, CheckResult, Violation
 from tracekit.vocabulary.span import SPAN_ID
+lazy from tracekit.analysis.causes.lines import LineEvidence
+lazy from tracekit.analysis.causes.spans import Spans
 
 MAX_CAUSES = 30
 """How many violations of a run get a cause. Each takes a pass over the servers' events."""
@@ -99,11 +101,7 @@ def _find_cause(
 
 def _evidence(misses: Sequence[Miss], execution: Execution, files: LogFiles) -> list[Evidence]:
     if SPAN_ID in execution.trace:
-        from tracekit.analysis.causes.spans import Spans
-
         return [Events(execution), Spans(execution)]
     if files.with_other_lines():
-        from tracekit.analysis.causes.lines import LineEvidence
-
         return [Events(execution), LineEvidence(execution, files, misses)]
     return [Events(execution)]

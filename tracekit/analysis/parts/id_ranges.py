@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.analysis.parts.splitter import hash_strings
 from tracekit.base.arrays import Bool, Int64, concat, unique
@@ -22,8 +23,6 @@ def number_ids(ids: Column, rows: Int64) -> Int64:
     """
     if ids.texts is None:
         return ids.array[rows].astype(np.int64)
-    import pyarrow.compute as pc
-
     parts = pc.extract_regex(ids.texts.take(pa.array(ids.array[rows])), COUNTER)
     digits = pc.utf8_lpad(parts.field("counter"), 1, "0")
     numbers: Int64 = hash_strings(parts.field("stem")) + digits.cast(pa.int64()).to_numpy()

@@ -21,6 +21,7 @@ from tracekit.order.precedence import real_time
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import OUTCOME_WORD, WEIGHT, Trace
 from tracekit.vocabulary import NAMES
+lazy from tracekit.inputs.read.drafts.gate.whole_run import find_read_of_write
 
 MAX_SORTS = 4096
 """Beyond this many, the sorts of events are no longer told apart by process, and then no longer by
@@ -82,8 +83,6 @@ def _examples(trace: Trace) -> Bool:
         chosen |= first_of_each(words.filled, np.minimum(words.array, MAX_OUTCOME_WORDS))
 
     if calls.any() and any(facts_of(phrase).get("unconfirmed") for phrase in trace.inferred):
-        from tracekit.inputs.read.drafts.gate.whole_run import find_read_of_write
-
         chosen[find_read_of_write(trace)] = True  # A guessed store cannot pass without one.
 
     if is_unlinked(trace):

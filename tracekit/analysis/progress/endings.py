@@ -22,6 +22,7 @@ from tracekit.english.trouble import CRASH, MAY_BE_ERROR
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
 from tracekit.inputs.lines.texts import ENDING, Text
 from tracekit.trace.provenance.accounts import DRAFTED
+lazy from tracekit.analysis.summary.choosing import summarize_last_errors, summarize_shapes
 
 MAX_QUOTES = 4
 ANY_ERROR = f"{MAY_BE_ERROR}|{CRASH}"
@@ -48,8 +49,6 @@ def summarize_servers(logs: Logs, loops: Collection[str], is_waiting: bool) -> L
         texts = {name: text.sift(ANY_ERROR, ENDING) for name, text in erring.items()}
     if not texts:
         return LogSummary((), 0, {})
-    from tracekit.analysis.summary.choosing import summarize_last_errors
-
     return summarize_last_errors(texts, loops, is_waiting)
 
 
@@ -74,8 +73,6 @@ def summarize_loops(logs: Logs, shapes: set[str]) -> LogSummary | None:
     """Returns the errors that have some shapes, if there are any."""
     if not shapes:
         return None
-    from tracekit.analysis.summary.choosing import summarize_shapes
-
     return summarize_shapes(_own_texts(logs), shapes)
 
 

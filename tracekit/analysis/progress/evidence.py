@@ -25,6 +25,7 @@ from tracekit.checks.rules.pieces import name_processes
 from tracekit.checks.rules.work import NO_EVENT
 from tracekit.english.labels import BEFORE_PEER_NUMBER
 from tracekit.english.trouble import Gravity
+lazy from tracekit.inputs.recognize.mentions import token
 
 MAX_SUSPECTS = 9
 MAX_SILENT = 2
@@ -107,8 +108,6 @@ def _quote_events(rows: Int64, root: Overdue, logs: Logs) -> list[Quote]:
 
 def _quote_complaints(root: Overdue) -> list[Quote]:
     """A repeated failure about a silent owner, or one without a name, which may be its own."""
-    from tracekit.inputs.recognize.mentions import token
-
     stretch, start = root.log.since(root.since)
     is_about_owner = stretch.search(token(root.owner)) & stretch.writers.among(root.wait.waits_for)
     leads = find_repeated(stretch, start, is_about_owner | ~stretch.writers.present)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
@@ -19,9 +19,10 @@ from tracekit.inputs.lines.texts import REACH
 from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import server
-
-if TYPE_CHECKING:
-    from tracekit.inputs.lines.table import LineTable
+lazy from tracekit.inputs.lines.gravity import find_complaints
+lazy from tracekit.inputs.lines.shapes import find_shapes
+lazy from tracekit.inputs.lines.table import LineTable
+lazy from tracekit.inputs.lines.times import in_order
 
 ADDRESS = r"[\w.-]*[A-Za-z.][\w.-]*:\d{4,5}\b"
 PEER_ID = r"\b(?:remote[\w-]*|peer|to)\W{1,3}([0-9a-f]{12,16})\b"
@@ -165,8 +166,6 @@ def _find_loops(log: RunLog, since: int, excused: Collection[str] = ()) -> Itera
     faults = log.execution.derive(Faults)
     if not is_real and (faults.stopped or faults.lasting):
         return  # The test has asked for these errors.
-    from tracekit.inputs.lines.gravity import find_complaints
-
     stretch, start = log.ending_since(since)
     table = stretch.table
     assert table is not None, "the log has text"
@@ -210,8 +209,6 @@ def _may_have_loop(log: RunLog, since: int, pattern: str) -> bool:
     bad = later.filter(matching(later, pattern))
     if len(bad) < MIN_LINES:
         return False
-    from tracekit.inputs.lines.shapes import find_shapes
-
     return bool(np.bincount(find_shapes(bad).codes).max() >= MIN_LINES)
 
 
@@ -222,8 +219,6 @@ class _Ending:
     """
 
     def __init__(self, stretch: Stretch, table: LineTable, start: int, trace: Trace) -> None:
-        from tracekit.inputs.lines.times import in_order
-
         self._times = stretch.times
         if self._times is None and table.times.comparable.any():
             self._times = in_order(table.times.comparable)

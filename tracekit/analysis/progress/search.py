@@ -52,6 +52,7 @@ from tracekit.inputs.lines.files import find_texts
 from tracekit.inputs.lines.texts import Text
 from tracekit.trace.provenance.accounts import DRAFTED, has_other_lines, joint_uses
 from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.progress.outages.finding import find_health
 
 MAY_BE_INTENDED = "The test passed. If it cut off servers, describe those lines (=> disconnect)."
 Waits = list[tuple[StallDoubt, Overdue]]
@@ -177,8 +178,6 @@ def _find_health(logs: Logs, waits: Waits) -> Health:
     is_server_log = is_of_real_servers(trace) and has_other_lines(trace.accounts)
     if "server" not in topics and (not is_server_log or topics.isdisjoint(("raft", "zab", "lock"))):
         return Health()
-    from tracekit.analysis.progress.outages.finding import find_health
-
     return find_health(logs, [(doubt, one) for doubt, one in waits if one.work.kind in OF_SERVICE])
 
 

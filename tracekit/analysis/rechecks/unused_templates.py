@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.verdicts.doubts import Doubt, apply_doubts
@@ -16,10 +15,8 @@ from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.results import Verdict
 from tracekit.trace.trace import Trace
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
-    from tracekit.inputs.read.language.line import Clause
+lazy from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
+lazy from tracekit.inputs.read.language.line import Clause
 
 CONTRADICTIONS = (
     "raft.election-safety",

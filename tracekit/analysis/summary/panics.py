@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
 from tracekit.analysis.stall import Quote
 from tracekit.base.arrays import Bool
 from tracekit.english.trouble import GOROUTINE, RACE, TRACEBACK
-
-if TYPE_CHECKING:
-    from tracekit.inputs.lines.table import LineTable
+lazy from tracekit.inputs.lines.table import LineTable
 
 FRAME = r"(?:^|\| )\s+(?:at .*|\S*)\.(?:go|rs|java|scala|kt|cc?|cpp):\d+(?:\W?$|:\d|\)| [+f])"
 PYTHON_FRAME = r'File ".*", line \d+'

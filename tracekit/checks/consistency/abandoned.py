@@ -6,7 +6,6 @@ See `tracekit.history.timeouts`.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.doubts import doubts_of, suspend
@@ -15,9 +14,7 @@ from tracekit.execution import Execution, Options
 from tracekit.history.operations import ABANDONED
 from tracekit.history.timeouts import with_any_matching
 from tracekit.results import CheckResult, Verdict
-
-if TYPE_CHECKING:
-    from tracekit.checks.rules.check import CheckFunction
+lazy from tracekit.checks.rules.check import CheckFunction
 
 TIMED_OUT = Statement(
     Assumed.SESSIONS,

@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tracekit.base.statements import Why, has_code
 from tracekit.checks.consistency.caveats import add_caveats
 from tracekit.checks.consistency.corrected_clocks import judge_with_corrected_clocks
 from tracekit.checks.consistency.doubts import allow_for_gaps
 from tracekit.checks.consistency.history import history_of, transactional
-from tracekit.checks.rules.check import check
+from tracekit.checks.rules.check import CheckFunction, check
 from tracekit.checks.rules.incomplete import Scope, account_for_events
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.history.operations import ABANDONED
 from tracekit.results import CheckResult, Verdict
-
-if TYPE_CHECKING:
-    from tracekit.checks.rules.check import CheckFunction
+lazy from tracekit.checks.consistency.abandoned import allow_for_late_responses
+lazy from tracekit.checks.consistency.evidence import with_evidence
+lazy from tracekit.checks.consistency.missing_keys import restate_missing_keys
 
 CALLS = Scope("history", reads=("op", "key"))
 BY_ERROR = "This rests on the error key-does-not-exist, a read of nil that Knossos ignores."
@@ -55,8 +55,6 @@ def judge_clients(
     judge = partial(_judge_and_explain, name, function)
     if "error" not in execution.trace:
         return judge(execution, options)
-    from tracekit.checks.consistency.missing_keys import restate_missing_keys
-
     restated = execution.derive(restate_missing_keys)
     result = judge(restated or execution, options)
     if restated is None or result.verdict is Verdict.HOLDS:
@@ -73,8 +71,6 @@ def _judge_and_explain(
 ) -> CheckResult:
     result = _judge_with_any_clocks(function, execution, options)
     if ABANDONED in execution.operations.problems:
-        from tracekit.checks.consistency.abandoned import allow_for_late_responses
-
         result = allow_for_late_responses(
             name, execution, options, result, partial(_judge, function)
         )
@@ -85,8 +81,6 @@ def _judge_and_explain(
 
 
 def _with_evidence(check: str, execution: Execution, result: CheckResult) -> CheckResult:
-    from tracekit.checks.consistency.evidence import with_evidence
-
     history = execution.derive(history_of)
     if history.choice is None:
         return result

@@ -13,7 +13,6 @@ error could reverse it:
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -25,9 +24,7 @@ from tracekit.history.operations import NEVER, Operations
 from tracekit.order.physical_clocks.offsets import offsets_of
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.guesses import Guess
-
-if TYPE_CHECKING:
-    from tracekit.checks.rules.check import CheckFunction
+lazy from tracekit.checks.rules.check import CheckFunction
 
 
 def judge_with_corrected_clocks(

@@ -42,6 +42,7 @@ from tracekit.history.models import ANY
 from tracekit.history.models.assignments import READ, functions_of
 from tracekit.history.sessions import AMBIGUOUS, INITIAL
 from tracekit.results import CheckResult, Verdict
+lazy from tracekit.checks.consistency.linearizability.check import linearizable
 
 ONE_ORDER_OF_WRITES = "constraints on one order of all writes"
 
@@ -188,8 +189,6 @@ class _SessionCheck:
 
 def _has_linearizable_updates(execution: Execution) -> bool:
     """Whether real time explains the updates' responses, such as that of a cas that says no."""
-    from tracekit.checks.consistency.linearizability.check import linearizable
-
     is_read = functions_of(execution.operations, execution.derive(history_of).model) == READ
     return linearizable(with_open(execution, is_read), execution.options).verdict is Verdict.HOLDS
 

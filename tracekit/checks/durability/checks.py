@@ -17,6 +17,9 @@ from tracekit.checks.durability.marks import FINAL, has_final_reads, is_read_bac
 from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
+lazy from tracekit.checks.consistency.durability import judge_converging
+lazy from tracekit.checks.durability.totals import judge_totals
+lazy from tracekit.checks.durability.verdict import judge_writes
 
 NAME = "consistency.durability"
 
@@ -82,17 +85,11 @@ def durability(execution: Execution, options: Options) -> CheckResult:
         execution = timed
 
     if _needs_totals(execution):
-        from tracekit.checks.durability.totals import judge_totals
-
         return judge_with_any_starts(judge_totals, execution, options)
     if not is_read_back(execution):
-        from tracekit.checks.consistency.durability import judge_converging
-
         return judge_clients(
             NAME, partial(judge_with_any_starts, judge_converging), execution, options
         )
-    from tracekit.checks.durability.verdict import judge_writes
-
     if has_marks(execution.trace):
         return judge_writes(execution, options)
     return judge_with_any_starts(judge_writes, execution, options)

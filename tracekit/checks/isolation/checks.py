@@ -18,6 +18,7 @@ from tracekit.checks.rules.check import Check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
 from tracekit.trace.provenance.guesses import Guess
+lazy from tracekit.checks.isolation.verdicts import judge
 
 
 def without_real_time(execution: Execution) -> Statement | None:
@@ -112,8 +113,6 @@ def _register(level: Level) -> None:
         why_not=_why_not,
     )
     def check(execution: Execution, options: Options) -> CheckResult:
-        from tracekit.checks.isolation.verdicts import judge
-
         if not level.real_time:
             return judge(execution, level, options)
         why = without_real_time(execution)

@@ -17,6 +17,8 @@ from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
 from tracekit.order.spans import SpanKind, combined, roots
 from tracekit.results import CheckResult, Violation
+lazy from tracekit.checks.channel.strays import AGAIN, NEVER, name_messages
+lazy from tracekit.checks.request.queues import Queues
 
 # How many groups a remark names, and how many the facts keep. The rest are only counted.
 MAX_LISTED = 3
@@ -131,9 +133,6 @@ def messages(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     """Messages of producers that no consumer received, or that one service received repeatedly."""
     if not (r.family.kind == SpanKind.PRODUCER).any():
         return "", {}, ()
-    from tracekit.checks.channel.strays import AGAIN, NEVER, name_messages
-    from tracekit.checks.request.queues import Queues
-
     queues = Queues(r)
     clauses = [
         name_messages(NEVER, queues.lost, queues.name_with_sender),

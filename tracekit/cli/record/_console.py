@@ -8,7 +8,6 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING
 
 import click
 
@@ -17,9 +16,7 @@ from tracekit.cli import analyze
 from tracekit.cli.output import emit
 from tracekit.cli.text import status
 from tracekit.errors import TracekitError
-
-if TYPE_CHECKING:
-    from tracekit.record.history import History
+lazy from tracekit.record.history import History
 
 LOG_EVERY = 5.0
 """Seconds between progress lines, if stderr is not a terminal."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -14,9 +14,12 @@ from tracekit.cli.text import Seconds
 from tracekit.record.databases.levels import OWN_LEVELS, claims
 from tracekit.record.schedule import FAULTS, NETWORK_FAULTS, PAUSE_CLIENT
 from tracekit.record.systems import System
-
-if TYPE_CHECKING:
-    from tracekit.record.recording import Plan
+lazy from tracekit.cli.record._claims import claim_model
+lazy from tracekit.cli.record._runs import Runs, is_settle_given
+lazy from tracekit.history.level_names import own_name
+lazy from tracekit.record.recording import Plan, record
+lazy from tracekit.record.trial import Load
+lazy from tracekit.trace.run import Run
 
 
 def option(
@@ -151,12 +154,6 @@ def _run(
     expect: str | None = None,
     **given: Any,
 ) -> int:
-    from tracekit.cli.record._runs import Runs, is_settle_given
-    from tracekit.history.level_names import own_name
-    from tracekit.record.recording import Plan, record
-    from tracekit.record.trial import Load
-    from tracekit.trace.run import Run
-
     own = {option.name: given.pop(option.name) for option in system.options}
     runs = Runs.take_from(given)
     is_weak = expect is not None and not own_name(expect).endswith("linearizable")
@@ -166,8 +163,6 @@ def _run(
     _validate_faults(plan)
     claimed = _choose_claims(system, workload, isolation)
     if expect is not None:
-        from tracekit.cli.record._claims import claim_model
-
         claimed = claim_model(expect, load.workload, settles=is_settle_given())
     if is_weak and not is_settle_given():
         emit(

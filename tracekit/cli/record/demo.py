@@ -12,7 +12,7 @@ from tracekit.cli.output import emit
 from tracekit.cli.record._console import narrator, run_analyze
 from tracekit.cli.text import avoid_pandas_import, style, writable
 from tracekit.record import demos
-from tracekit.record.signals import interruptible
+from tracekit.record.signals import interruptible, require_unix
 
 
 @click.command(short_help="Run a scripted failure scenario against a real system.")
@@ -38,8 +38,6 @@ def command(name: str, output: str | None) -> int:
 
     The exit code is 0 if every verdict is as expected, and 1 otherwise.
     """
-    from tracekit.record.signals import require_unix
-
     require_unix()
     folder = Path(output or f"{name}-demo")
     if not folder.is_dir():

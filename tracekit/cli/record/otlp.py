@@ -6,7 +6,6 @@ import math
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -18,9 +17,9 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import ByFormat
 from tracekit.record.signals import interruptible
 from tracekit.trace.files import kinds
-
-if TYPE_CHECKING:
-    from tracekit.record.otlp import Receiver
+lazy from tracekit.cli.analyze import command as analyze
+lazy from tracekit.record.otlp import Receiver
+lazy from tracekit.trace.parquet import write_parquet
 
 
 @click.command(
@@ -58,10 +57,6 @@ Examples:
 )
 def command(port: int, duration: float | None, output: str, then: str | None) -> int:
     """Receive spans and log records over OTLP/HTTP, as protobuf or JSON, from local programs."""
-    from tracekit.cli.analyze import command as analyze
-    from tracekit.record.otlp import Receiver
-    from tracekit.trace.parquet import write_parquet
-
     if output.endswith((".json", ".jsonl", ".csv")):
         raise click.UsageError(
             "the output must be .pb or .parquet; use tracekit convert for other formats"

@@ -31,6 +31,7 @@ from tracekit.history.models import ANY
 from tracekit.history.operations import NEVER
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
 from tracekit.trace.run import PROGRESS
+lazy from tracekit.explain.why.transactions import CommitOrder
 
 QUICK_BUDGET_S = 2.0
 """The budget for deriving orders if the caller does not ask to be thorough."""
@@ -270,8 +271,6 @@ class _Explainer:
     def _by_certificate(
         self, check: CheckResult, operations: list[int]
     ) -> Iterator[tuple[int, Explanation]]:
-        from tracekit.explain.why.transactions import CommitOrder
-
         certificate_type = CommitOrder if check.check in LEVELS else SessionCertificate
         certificate = certificate_type(self.execution, check)
         for operation in operations:

@@ -40,6 +40,7 @@ from tracekit.inputs.recognize.near_traces import readers_of
 from tracekit.trace.join import first_seqs
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.read.mappings.shipped import FORMATS
 
 HEADER = rb'"?[A-Za-z_@][\w. ()-]*"?(?:[,;\t|] ?"?[A-Za-z_@][\w. ()-]*"?)+\r?\n'
 """Matches a line that has only the names of columns."""
@@ -108,8 +109,6 @@ def continued(files: Mapping[str, Path], logs: Mapping[str, Trace]) -> Iterator[
 
     Such files result from ``kubectl logs --previous``, for example.
     """
-    from tracekit.inputs.read.mappings.shipped import FORMATS
-
     of_servers = {format.name for format in FORMATS if format.scattered}
     by_server = defaultdict(list)
     for path, log in logs.items():

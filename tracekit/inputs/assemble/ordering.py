@@ -21,6 +21,12 @@ from tracekit.trace.provenance.guesses import SETTLED, Guess, in_every_reading
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import RECORD_KEY, Trace
 from tracekit.vocabulary import find_field
+lazy from tracekit.inputs.assemble.unread_times import (
+    find_in_columns,
+    find_in_lines,
+    quote,
+    read_records,
+)
 
 READ_IN_FULL = {"tracekit-jsonl", "tracekit-csv", "parquet", "jepsen-edn"}
 
@@ -58,8 +64,6 @@ def _gather(log: Trace, file: Path | None = None) -> Evidence | None:
     has_unread_text = file and _may_have_unread_times(log, file)
     if not names and not has_unread_text:
         return None
-    from tracekit.inputs.assemble.unread_times import find_in_columns, find_in_lines
-
     evidence = find_in_columns(log, names)
     return find_in_lines(log, file) if evidence is None and file and has_unread_text else evidence
 
@@ -78,8 +82,6 @@ def _quote_line(log: Trace, file: Path | None, row: int) -> str:
     name, line = parse_place(log.place(row))
     if file is None or name != file.name or line is None:
         return ""
-    from tracekit.inputs.assemble.unread_times import quote, read_records
-
     return quote(read_records(file, line), line - 1)
 
 

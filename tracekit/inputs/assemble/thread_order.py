@@ -15,6 +15,7 @@ from tracekit.execution import Execution
 from tracekit.order.vector_clocks.swapped import is_in_line_order, sort_by_own_component
 from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.trace import Trace
+lazy from tracekit.checks.clock.vector import VectorClocks, vector
 
 
 def in_vector_order(trace: Trace) -> Trace:
@@ -44,8 +45,6 @@ def _has_right_vectors(trace: Trace) -> bool:
 
     Sorting may have put a wrong vector next to its equal.
     """
-    from tracekit.checks.clock.vector import VectorClocks, vector
-
     execution = Execution(trace)
     if vector(execution, execution.options).violations:
         return False

@@ -10,7 +10,9 @@ from collections.abc import Callable, Iterable, Iterator
 from copy import copy
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import tarfile
+lazy import zipfile
 
 from tracekit.base.nesting import MAX_DEPTH
 from tracekit.errors import TracekitError
@@ -27,9 +29,6 @@ from tracekit.inputs.open.files import open_binary, read_binary, size_of
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.recognize.binaries import TAR, ZIP, is_office
 from tracekit.trace.parquet import MAGIC
-
-if TYPE_CHECKING:
-    import zipfile
 
 Member = tuple[str, int, Callable[[], bytes] | str | None]
 """An entry's name, its size, and what reads it. A hard link has an earlier file's name there, and a
@@ -90,8 +89,6 @@ def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
     Symbolic links are left out.
     """
     import lzma
-    import tarfile
-    import zipfile
 
     compressed = size_of(path)[0]
     expansion = Expansion(compressed, str(path))
@@ -172,8 +169,6 @@ def _parts(name: str) -> tuple[str, ...]:
 
 
 def _tar_members(path: Path) -> Iterator[Member]:
-    import tarfile
-
     class StrictHeader(tarfile.TarInfo):
         """By default, a damaged or missing header silently ends the archive."""
 
@@ -209,8 +204,6 @@ def _tar_members(path: Path) -> Iterator[Member]:
 
 
 def _zip_members(path: Path) -> Iterator[Member]:
-    import zipfile
-
     with open_binary(path) as stream:
         seekable = stream if stream.seekable() else io.BytesIO(read_all(stream, str(path)))
         with zipfile.ZipFile(seekable) as archive:
@@ -228,8 +221,6 @@ def _unzip(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> byt
 
     Except for deflate, `zipfile` would expand all that it reads at once.
     """
-    import zipfile
-
     if member.compress_type != zipfile.ZIP_BZIP2:
         step = 4096 if member.compress_type == zipfile.ZIP_LZMA else member.file_size + 1
         with archive.open(member) as stream:

@@ -27,6 +27,7 @@ from tracekit.trace.parquet import MAGIC
 from tracekit.trace.provenance.accounts import Account, Shape
 from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.open.wrappers.otlp_logs import locate_records
 
 DATE = r"(?P<day>(?:19|20)\d\d[_.-]?[01]\d[_.-]?[0-3]\d)(?P<later>[T_.-]\d[\d.:_-]*\d?Z?)?"
 NAMES = (
@@ -147,8 +148,6 @@ class JoinedPath(MemoryPath):
 
     def by_log_record(self) -> MemoryPath:
         """Returns the log with an origin for each OpenTelemetry log record, not for each line."""
-        from tracekit.inputs.open.wrappers.otlp_logs import locate_records
-
         assert self.origin is not None, "it has files"
         files, numbers = locate_records(self, self.files)
         origin = replace(self.origin, files=files, lines=numbers)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 from typing import Any
+lazy import tomllib
 
 from tracekit.base.shipped import shipped
 
@@ -46,8 +47,6 @@ def find_schedule(path: Path) -> Path:
 
 def samples() -> list[dict[str, Any]]:
     """Every sample's entry in the manifest, with its name, summary and group."""
-    import tomllib
-
     manifest = tomllib.loads((shipped("sample_traces") / "MANIFEST.toml").read_text("utf-8"))
     return [
         {

@@ -12,6 +12,7 @@ from urllib.parse import unquote
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.parquet as pq
 
 from tracekit.base.arrays import unique
 from tracekit.errors import TracekitError
@@ -24,6 +25,7 @@ from tracekit.trace.provenance.accounts import Account, Shape
 from tracekit.trace.provenance.guesses import ANY_FIELD, in_every_reading
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.find.part_order import find_roles, order_rows
 
 NEVER_RECORDINGS = {
     ".html",
@@ -152,8 +154,6 @@ def as_one_file(
     path: Path, folder: Path, parts: Sequence[Path], choices: Sequence[Choice] = ()
 ) -> MemoryPath:
     """Puts the parts in a folder together. Only the files of a rotated log are surely in order."""
-    import pyarrow.parquet as pq
-
     tables = [read_table(part) for part in parts]
     files = np.repeat(np.arange(len(parts)), [len(table) for table in tables])
     rows = np.concatenate([np.arange(1, len(table) + 1) for table in tables])
@@ -170,8 +170,6 @@ def as_one_file(
     names = [Path(*part.parts[len(folder.parts) :]).as_posix() for part in parts]
     origin = Origin(path.name, names, files, rows, unit="row")
     if path == folder and len(unique(files)) > 1:
-        from tracekit.inputs.find.part_order import find_roles, order_rows
-
         table, origin = order_rows(table, origin, find_roles(path, choices))
 
     buffer = pa.BufferOutputStream()

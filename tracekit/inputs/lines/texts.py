@@ -27,6 +27,8 @@ from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.trace.columns import matching
+lazy from tracekit.inputs.lines.stacks import find_heads
+lazy from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
@@ -181,8 +183,6 @@ def _mark_entries(pattern: str, piece: tuple[Int64, pa.Array]) -> tuple[Int64, p
     is_match = matching(texts, pattern)
     if not is_match.any():
         return numbers, texts, is_match
-    from tracekit.inputs.lines.stacks import find_heads
-
     heads = find_heads(texts)
     return numbers, texts, isin(heads, heads[is_match])
 
@@ -256,8 +256,6 @@ def _keep_if_they_fit(texts: dict[str, Text], room: float) -> _Kept:
 
 
 def _unwrap(path: Path, name: str) -> dict[str, Text]:
-    from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
-
     unwrapped = Unwrapped(path)
     lost = unwrapped.losses_of(unwrapped.sources)
     losses = lost.describe_losses() or lost.describe_relevant(bool)

@@ -15,6 +15,8 @@ from tracekit.inputs.parse.times.looks import CLOCK, DATES, SINCE_1970
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.inputs.parse.times.stamps import find_stamps
 from tracekit.trace.columns import matching, numbers_of
+lazy from tracekit.inputs.parse.times.columns import parse_times
+lazy from tracekit.inputs.parse.times.finding import anywhere, extract_times, find_spelling
 
 NO_DATE = int(np.datetime64("2001-01-01", "ns").astype(np.int64))
 """A time of day alone is put on this day. A date without a year is put in the year before."""
@@ -88,9 +90,6 @@ def read_times(lines: pa.Array) -> LineTimes:
 
 
 def _read_rare_spelling(lines: pa.Array) -> LineTimes:
-    from tracekit.inputs.parse.times.columns import parse_times
-    from tracekit.inputs.parse.times.finding import anywhere, extract_times, find_spelling
-
     sample = lines.take(np.arange(0, len(lines), len(lines) // SAMPLE + 1))
     expression = find_spelling(sample, anywhere)
     times = parse_times(extract_times(lines, expression)) if expression else None

@@ -5,6 +5,8 @@ from __future__ import annotations
 import codecs
 import re
 
+lazy from tracekit.inputs.open.signatures import has_signature
+
 LATIN_1 = "tracekit.latin-1"
 BYTE_ORDER_MARKS = {
     codecs.BOM_UTF8: "utf-8",
@@ -38,8 +40,6 @@ def detect_encoding(start: bytes, declared: str = "") -> str:
             return encoding
     if declared or b"\0" not in start[:SAMPLE]:
         return declared
-    from tracekit.inputs.open.signatures import has_signature
-
     if has_signature(start):  # Small integers in a binary file look like UTF-16.
         return ""
     sample = re.split(NARROW_TEXT, start[:SAMPLE], maxsplit=1)[0]

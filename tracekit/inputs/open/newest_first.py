@@ -5,13 +5,10 @@ from __future__ import annotations
 import re
 from itertools import pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from tracekit.inputs.open.text import HEAD, head_of
 from tracekit.inputs.open.wrappers.prefixes import is_otlp
-
-if TYPE_CHECKING:
-    from tracekit.inputs.open.reversed_text import ReversedText
+lazy from tracekit.inputs.open.reversed_text import ReversedText
 
 SAMPLE = 100
 ROUGH_TIME = re.compile(rb"(\d\d?):(\d\d:\d\d(?:[.,]\d+)?)|\b((?:1|20)\d{6,}[\dT.-]*)")
@@ -35,6 +32,4 @@ def find_reversed(file: Path) -> ReversedText | None:
     """Returns the lines of a file if its times fall."""
     if not may_be_newest_first(head_of(file)):
         return None
-    from tracekit.inputs.open.reversed_text import ReversedText
-
     return ReversedText.of(file)

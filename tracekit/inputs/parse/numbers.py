@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.base import exact_json
 from tracekit.base.exact_json import EXACT, Numeral
@@ -107,8 +108,6 @@ def in_plain_notation(texts: pa.Array, notation: Notation) -> pa.Array:
 
     Other strings stay as they are.
     """
-    import pyarrow.compute as pc
-
     is_grouped = pc.match_substring_regex(texts, _grouped(notation))
     texts = pc.if_else(
         is_grouped, pc.replace_substring_regex(texts, f"[{notation.separator}{_GAPS}]", ""), texts
@@ -227,8 +226,6 @@ def parse_integers(texts: pa.Array) -> pa.Array | None:
 
     Returns None if some need that function.
     """
-    import pyarrow.compute as pc
-
     if pc.any(pc.match_substring(texts, ".")).as_py():
         texts = pc.replace_substring_regex(texts, r"\.0*$", "")
     if not pc.all(pc.match_substring_regex(texts, r"^-?(?:0|[1-9][0-9]*)$"), min_count=0).as_py():

@@ -12,6 +12,7 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.recognize.choice import INFER, NATIVE
 from tracekit.inputs.recognize.signatures import SIGNATURES
+lazy from tracekit.inputs.read.mappings.shipped import FORMATS
 
 
 @cache
@@ -58,8 +59,6 @@ def is_built_in(format: Format) -> bool:
 
 def _with_other_formats(names: Iterable[str]) -> list[Format]:
     """Some formats of `SIGNATURES`, and all that are not in it, in order of name."""
-    from tracekit.inputs.read.mappings.shipped import FORMATS
-
     chosen = [*map(_import_format, names), *FORMATS, *plugged_formats().values()]
     return sorted(chosen, key=lambda format: format.name)
 
@@ -74,8 +73,6 @@ def _import_format(name: str) -> Format:
 @cache
 def plugged_formats() -> dict[str, Format]:
     """The formats that installed packages offer, by name."""
-    from tracekit.inputs.read.mappings.shipped import FORMATS
-
     taken = {NATIVE.name, *SIGNATURES, *(format.name for format in FORMATS)}
     return installed("tracekit.formats", partial(named, kind=Format), taken)
 

@@ -10,16 +10,17 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeGuard
+from typing import TypeGuard
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
 from tracekit.base.usercode import names_file
 from tracekit.errors import TracekitError
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.drafts.infer import Draft
-    from tracekit.inputs.read.language.mapping import MappingFile
+lazy from tracekit.inputs.read.drafts.infer import Draft
+lazy from tracekit.inputs.read.language.corrections import parse_corrections
+lazy from tracekit.inputs.read.language.line import parse_line
+lazy from tracekit.inputs.read.language.mapping import MappingFile
+lazy from tracekit.inputs.read.language.mapping_parser import load_mapping, mapping_of_lines
 
 
 @immutable_value
@@ -45,8 +46,6 @@ class ByMapping:
 
     def load(self) -> MappingFile:
         """Reads the mapping. Raises TracekitError like `load_mapping`."""
-        from tracekit.inputs.read.language.mapping_parser import load_mapping
-
         return load_mapping(Path(self.name)).with_layout(
             file_names=self.file_names, is_joined=self.is_joined, by_cells=self.by_cells
         )
@@ -68,8 +67,6 @@ class ByLines:
 
     def load(self) -> MappingFile:
         """Returns the mapping that the lines stand for. Raises TracekitError TK211."""
-        from tracekit.inputs.read.language.mapping_parser import mapping_of_lines
-
         return mapping_of_lines(self.lines).with_layout(
             file_names=self.file_names, is_joined=self.is_joined, by_cells=self.by_cells
         )
@@ -155,16 +152,12 @@ def with_lines(choices: Sequence[Choice], lines: Sequence[str]) -> tuple[Choice,
             )
     if _may_make_events(lines):
         return (*choices, ByLines(tuple(lines)))
-    from tracekit.inputs.read.language.corrections import parse_corrections
-
     parse_corrections(lines)
     others = (choice for choice in choices if choice != INFER)
     return (*others, ByDraft(corrections=tuple(lines)))
 
 
 def _may_make_events(lines: Sequence[str]) -> bool:
-    from tracekit.inputs.read.language.line import parse_line
-
     try:
         return any(parse_line(line).has_events for line in lines)
     except TracekitError:  # Reading reports it.

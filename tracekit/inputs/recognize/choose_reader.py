@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from tracekit.inputs.recognize.binaries import refuse_known_binary
 from tracekit.inputs.recognize.catalog import format_named
 from tracekit.inputs.recognize.choice import NATIVE, ByDraft, ByFormat, Choice, WithMapping
 from tracekit.inputs.recognize.detection import own_reader, recognise, unknown_format
 from tracekit.inputs.recognize.drafting import draft_of
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.language.mapping import MappingFile
+lazy from tracekit.inputs.read.language.mapping import MappingFile
 
 
 def choose_reader(

@@ -43,6 +43,8 @@ from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+lazy from tracekit.order.messages.carried import find_sends
+lazy from tracekit.order.messages.certain_links import find_certain_sends
 
 NOBODY = -1
 """The code of a peer that is not recorded, and so may be any process."""
@@ -266,8 +268,6 @@ def deduce(messages: Messages, program: ProgramOrder) -> Messages | None:
     trace = messages.trace
     if messages.identified or not may_deduce(trace) or (messages.send_of >= 0).any():
         return None
-    from tracekit.order.messages.certain_links import find_certain_sends
-
     send_of = find_certain_sends(trace, program)
     if (send_of < 0).all():
         return None
@@ -365,8 +365,6 @@ def _match_by_timestamp(trace: Trace) -> Messages | None:
     """Matches by the timestamps that messages carried. Returns None if they identify no send."""
     if trace.columns.keys().isdisjoint(CARRIED):
         return None
-    from tracekit.order.messages.carried import find_sends
-
     send_of = find_sends(trace)
     none = np.empty(0, np.int64)
     if send_of is None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.whole import NOT_CHECKED
@@ -27,9 +26,8 @@ from tracekit.report.terminal import (
 from tracekit.results import CheckResult
 from tracekit.trace.origins.runner_tests import name_with_verdict
 from tracekit.trace.run import PROGRESS
-
-if TYPE_CHECKING:
-    from tracekit.report.ci.groups import RunGroup
+lazy from tracekit.report.ci.groups import RunGroup
+lazy from tracekit.report.ci.many_runs import recall_groups, tally_groups
 
 FEW_RUNS = 3
 """More runs than this are shown in groups."""
@@ -166,8 +164,6 @@ def summarize_groups(
     seconds: float,
 ) -> str:
     """The end of the log for many runs. By then, their table may have scrolled out of sight."""
-    from tracekit.report.ci.many_runs import recall_groups, tally_groups
-
     runs = outcome.runs
     lines = []
     if not verbose:

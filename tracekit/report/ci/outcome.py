@@ -32,6 +32,7 @@ from tracekit.report.terminal import WIDTH, explain
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.origins.runner_tests import RunnerTest, name_with_verdict
 from tracekit.trace.run import PROGRESS
+lazy from tracekit.report.stall import describe_stall
 
 
 class Status(StrEnum):
@@ -225,8 +226,6 @@ class CheckedRun:
         )
 
     def _stall_case(self, stall: Stall, status: Status) -> Case:
-        from tracekit.report.stall import describe_stall
-
         summary = sentences(stall.summary)[0]
         lines = describe_stall(stall, WIDTH, PROGRESS in self.result)
         steps = tuple(

@@ -16,6 +16,7 @@ from tracekit.base.arrays import Rows, order_by
 from tracekit.execution import Execution
 from tracekit.report.html.article import Article
 from tracekit.report.html.packing import plain
+lazy from tracekit.explain.why import explain
 
 # How many operations are explained, in runs of up to what size. Each takes about a millisecond.
 MAX_OPERATIONS = 1_000
@@ -32,8 +33,6 @@ def explanations(
     trace = execution.trace
     if len(trace) > MAX_EVENTS or trace.outline is not None or not len(execution.operations):
         return []
-    from tracekit.explain.why import explain
-
     violations = [(article, article.violation) for article in articles if article.violation]
     # In reverse, so that the first article about a culprit wins.
     anchors = {

@@ -16,6 +16,7 @@ from tracekit.report.html.packing import numbers, plain
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import vocabularies
 from tracekit.vocabulary.server import ENDS_ROLE
+lazy from tracekit.report.html.servers import find_vanished_leaders
 
 MAX_FAULTS = 5_000
 
@@ -75,8 +76,6 @@ def phase_changes(execution: Execution) -> Changes | None:
     number = np.where(is_crash, -1, number)
     leads = leads & ~is_crash
     if "server" in execution.topics:
-        from tracekit.report.html.servers import find_vanished_leaders
-
         leads &= ~find_vanished_leaders(execution)[rows]
 
     process = trace.process[rows]

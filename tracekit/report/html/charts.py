@@ -9,11 +9,12 @@ from __future__ import annotations
 import html
 from collections.abc import Callable
 from functools import wraps
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 import orjson
 from numpy.typing import NDArray
+lazy from plotly.graph_objects import Figure
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.words import count, duration
@@ -27,10 +28,6 @@ from tracekit.report.html.bands import fault_rows
 from tracekit.report.html.packing import visible
 from tracekit.report.times import Times
 from tracekit.vocabulary import vocabularies
-
-if TYPE_CHECKING:
-    from plotly.graph_objects import Figure
-
 
 MAX_POINTS = 400
 """Maximum points per color, and steps per line."""
@@ -87,8 +84,6 @@ def _chart(draw: _Draw) -> Callable[[Execution], Figure | None]:
 
 
 def _as_figure(chart: Chart) -> Figure:
-    from plotly.graph_objects import Figure
-
     return Figure(chart["data"], chart["layout"] | {"template": "none"})
 
 

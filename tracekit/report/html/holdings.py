@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,9 +12,7 @@ from tracekit.order.physical_clocks.shared_clock import MAX_READING
 from tracekit.registry import checks_about
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten
-
-if TYPE_CHECKING:
-    from tracekit.checks.lock.holdings import Holdings
+lazy from tracekit.checks.lock.holdings import Holdings, decided, held
 
 SUBDIVISIONS = 1000
 """A lease expires between two events, so the ends of a band are given in fractions of an event
@@ -31,8 +29,6 @@ def holdings(columns: Columns) -> list[dict[str, Any]]:
     names = ("lock.mutual-exclusion", "lock.lease")
     if not any(name in related and related[name].applies(execution) for name in names):
         return []
-    from tracekit.checks.lock.holdings import decided, held
-
     own = execution.derive(held)
     granted = execution.derive(decided)
     sources = (

@@ -13,6 +13,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.arrow_functions import call_function
@@ -232,8 +233,6 @@ def _weigh_distances(places: Int64, centres: Int64) -> Int64:
 
 
 def _cut_long_lines(texts: pa.Array) -> pa.Array:
-    import pyarrow.compute as pc
-
     is_long = pc.greater(pc.utf8_length(texts), MAX_LINE_LENGTH)
     if not pc.any(is_long).as_py():
         return texts

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tracekit.execution import Execution
 from tracekit.report.times import Times
+lazy from tracekit.analysis.causes.drawn import DrawnRun
 
 
 def describe_caveats(execution: Execution) -> str:
@@ -17,8 +18,6 @@ def describe_caveats(execution: Execution) -> str:
 def _has_guessed_values(execution: Execution) -> bool:
     if "replica.deliver" not in execution.trace.names:
         return False
-    from tracekit.analysis.causes.drawn import DrawnRun
-
     return isinstance(execution, DrawnRun)
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 
 import numpy as np
 from numpy.typing import NDArray
+lazy import pyarrow as pa
 
 from tracekit.base.arrays import Bool, order_by, union
 from tracekit.base.threads import parallel_map, slices
@@ -22,6 +23,7 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, FindField, Type
 from tracekit.trace.trace import SetAside, SetAsides, Trace, process_order
+lazy from tracekit.trace.building.cell_types import with_field_types, with_listed_clocks
 
 SLICE = 1 << 16
 MAX_COLUMNS = 100_000
@@ -80,8 +82,6 @@ def assemble(
     processes = list(processes)
     twice_named: list[SetAside] = []
     if find_field:
-        from tracekit.trace.building.cell_types import with_field_types, with_listed_clocks
-
         columns = with_field_types(columns, find_field)
         columns = with_listed_clocks(columns, processes, twice_named, at)
     columns = _with_steps(columns)
@@ -397,8 +397,6 @@ def fits(column: AnyColumn, kind: Type) -> bool:
 def _text(column: AnyColumn) -> Column:
     assert isinstance(column, Column)
     if column.texts is None:  # a required column without any values
-        import pyarrow as pa
-
         return Column(
             np.full(len(column), -1, np.int32),
             np.zeros(len(column), np.bool_),

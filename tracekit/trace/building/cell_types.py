@@ -13,6 +13,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.base.arrays import unique
 from tracekit.base.exact_json import EXACT
@@ -20,6 +21,13 @@ from tracekit.trace.building.vectors import VECTORS, NamedClocks
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, is_list, matching
 from tracekit.trace.schema import FIELD, NEMESIS, FindField, Type
 from tracekit.trace.trace import SetAside
+lazy from tracekit.trace.building.printed import (
+    as_scalar,
+    clocks_as_arrow,
+    parse_clock,
+    parse_plain_clocks,
+    parse_printed,
+)
 
 _PARSED_AS = {
     Type.INT: pa.int64(),
@@ -75,15 +83,11 @@ def as_integers(column: Column, limit: int = EXACT) -> Column:
 def _parse(column: Column, wanted: Type) -> AnyColumn:
     assert column.texts is not None, "only strings are parsed"
     if wanted in _MEMBERS:
-        from tracekit.trace.building.printed import as_scalar, parse_printed
-
         read_word = as_scalar if wanted is Type.VECTOR else str
         lists = [parse_printed(text, read_word) for text in column.texts.to_pylist()]
         member = pa.int64() if wanted is Type.VECTOR else pa.string()
         return from_arrow(_by_row(pa.array(lists, pa.list_(member)), column))
     if wanted in _PARSED_AS and not matching(column.texts, r"^-?0[\dxX]").any():
-        import pyarrow.compute as pc
-
         texts = pc.replace_substring_regex(column.texts, r"\.0$", "")
         return from_arrow(_by_row(texts.cast(_PARSED_AS[wanted]), column))
     return column
@@ -171,8 +175,6 @@ def _join_components(name: str, parts: Mapping[str, AnyColumn], processes: list[
 
 
 def _parse_clocks(texts: pa.Array) -> pa.Array:
-    from tracekit.trace.building.printed import clocks_as_arrow, parse_clock, parse_plain_clocks
-
     clocks = parse_plain_clocks(texts)
     if clocks is None:
         written: list[Any] = texts.to_pylist()

@@ -21,6 +21,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.base.exact_json import whole
 from tracekit.base.nesting import too_deep
@@ -177,8 +178,6 @@ def _counts(value: Any) -> list[int]:
 
 def parse_plain_clocks(texts: pa.Array) -> pa.Array | None:
     """Parses clocks in bulk, or returns None unless all are plain lists or all are plain maps."""
-    import pyarrow.compute as pc
-
     present = texts.drop_null()
     if matching(present, PLAIN_LIST).all():
         texts = _blank_out(texts, b",;|[](){}<>")

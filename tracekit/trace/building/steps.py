@@ -10,12 +10,14 @@ from typing import Any, cast
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
+lazy import pyarrow.compute as pc
 
 from tracekit.base import exact_json
 from tracekit.base.arrays import Int64, concat, unique
 from tracekit.base.exact_json import replace_floats, whole
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
+lazy from tracekit.trace.building.printed import as_scalar_or_string, parse_printed
 
 STEP = pa.struct(
     {"f": pa.string(), "key": pa.string(), "value": pa.string(), "version": pa.int64()}
@@ -94,8 +96,6 @@ def parse_steps(column: Column, wanted: NDArray[np.bool_]) -> AnyColumn:
 
 def _parse_in_bulk(texts: pa.Array) -> tuple[pa.Array, Int64]:
     """Does what `_parse` does, for all texts but those whose indexes it also returns."""
-    import pyarrow.compute as pc
-
     _, offsets, data = texts.cast(pa.large_string()).buffers()
     text = np.frombuffer(data or b"", np.uint8)
     run = kernels("json.steps", work=len(text))
@@ -130,7 +130,6 @@ def _respell(members: pa.Array, plain: str, spell: Callable[[Any], str | None]) 
 
     One that is not JSON becomes null.
     """
-    import pyarrow.compute as pc
 
     def respell(text: str) -> str | None:
         try:
@@ -158,8 +157,6 @@ def _parse(text: str) -> list[dict[str, Any]] | None:
 
 def parse_printed_steps(text: str) -> list[Any]:
     """Parses micro-operations as pandas or DuckDB print them. Raises ValueError."""
-    from tracekit.trace.building.printed import as_scalar_or_string, parse_printed
-
     steps = list(parse_printed(text, as_scalar_or_string))
     for step in steps:
         if isinstance(step, dict) and isinstance(step.get("value"), str):

@@ -12,6 +12,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+lazy import pyarrow as pa
+lazy import pyarrow.parquet as pq
+
 HEAD = 1 << 16
 _XML = rb"\s*(?:<\?xml[^>]*>\s*)?"
 
@@ -38,9 +41,6 @@ class FileKind(NamedTuple):
 
 
 def _has_trace_columns(path: Path) -> bool:
-    import pyarrow as pa
-    import pyarrow.parquet as pq
-
     try:
         with path.open("rb") as file:
             schema = pq.read_schema(file)

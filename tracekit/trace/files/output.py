@@ -8,12 +8,10 @@ import stat
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO
+from typing import BinaryIO
 
 from tracekit.errors import TracekitError
-
-if TYPE_CHECKING:
-    from tracekit.trace.files.kinds import FileKind
+lazy from tracekit.trace.files.kinds import HEAD, FileKind, describe_mismatch
 
 _empty_streams: set[tuple[int, int]] = set()
 """The device and inode of each file that a shell has emptied for our standard output or error. With
@@ -65,8 +63,6 @@ def require_replaceable(path: str | os.PathLike[str], kind: FileKind, option: st
 
     Call it before the work whose result the file would hold.
     """
-    from tracekit.trace.files.kinds import HEAD, describe_mismatch
-
     file = Path(path)
     try:
         if not file.is_file() or _was_emptied_for_us(file):

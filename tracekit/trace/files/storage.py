@@ -12,8 +12,11 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Self
 
+lazy from pyarrow.fs import FileSelector
+
 from tracekit.base.globs import find_matches
 from tracekit.errors import TracekitError
+lazy from tracekit.trace.files import s3
 
 S3 = "s3://"
 SCHEMES = (S3, "s3a://", "s3n://")
@@ -122,8 +125,6 @@ class RemotePath(VirtualPath):
 
     def connect(self) -> tuple[Any, str]:
         """Returns a file system that can read this path, and the path within it."""
-        from tracekit.trace.files import s3
-
         key = str(self).removeprefix(S3)
         with _reaching(str(self)):
             server = s3.find_server()
@@ -174,8 +175,6 @@ class RemotePath(VirtualPath):
 
     def list_entries(self) -> list[Self]:
         """Returns the objects and prefixes that have one more segment, which may be nameless."""
-        from pyarrow.fs import FileSelector
-
         files, key = self.connect()
         with _reaching(str(self)):
             entries = files.get_file_info(FileSelector(key))

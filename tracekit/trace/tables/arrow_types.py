@@ -9,6 +9,7 @@ from contextlib import suppress
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.base.arrays import concat
 from tracekit.base.spelling import letters_of
@@ -155,8 +156,6 @@ def _plain_members(array: pa.Array) -> pa.Array:
 
 
 def _from_decimals(array: pa.Array) -> pa.Array:
-    import pyarrow.compute as pc
-
     try:
         return array.cast(pa.int64())
     except pa.ArrowInvalid:
@@ -178,6 +177,4 @@ def _from_uuids(array: pa.Array) -> pa.Array:
 
 
 def _without_nan(array: pa.Array) -> pa.Array:
-    import pyarrow.compute as pc
-
     return pc.if_else(pc.is_nan(array), None, array) if pa.types.is_floating(array.type) else array

@@ -20,6 +20,7 @@ from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, has_several_logs
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED
+lazy from tracekit.inputs.parse.runners.headers import FAILS, PASSES
 
 if TYPE_CHECKING:
     from tracekit.analysis.progress.lines.reading import Reader
@@ -73,8 +74,6 @@ class RunLog:
         assert self.text is not None
         if not is_of_real_servers(self.trace):
             return self.text  # Its events usually go on to the end, so only that is searched.
-        from tracekit.inputs.parse.runners.headers import FAILS, PASSES
-
         return self.text.sift("|".join([MAY_BE_ERROR, CRASH, TRACEBACK, FATAL, FAILS, PASSES]))
 
     def locate(self, rows: Int64) -> Int64:

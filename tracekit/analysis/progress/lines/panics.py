@@ -30,6 +30,7 @@ from tracekit.english.trouble import (
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED, STOPPING
+lazy from tracekit.inputs.parse.runners.headers import FAILURE_REPORT
 
 EXCEPTION = f"{TRACEBACK}|{UNCAUGHT}|{FATAL}"
 """Matches a failure that a program may survive."""
@@ -65,8 +66,6 @@ def shows_work(trace: Trace) -> Bool:
 
 def find_panic(stretch: Stretch, trace: Trace) -> Panic | None:
     """The first panic after which its process does not get back to work."""
-    from tracekit.inputs.parse.runners.headers import FAILURE_REPORT
-
     is_panic = stretch.search(ANY_PANIC) & (stretch.rows < 0)
     is_panic &= ~np.logical_or.accumulate(stretch.search(FAILURE_REPORT))  # The runner caught it.
     if trace.run.system:

@@ -17,6 +17,8 @@ from tracekit.checks.consistency.session_history import MAX_LISTED, SessionHisto
 from tracekit.history.operations import NEVER
 from tracekit.history.sessions import UNWRITTEN
 from tracekit.results import Violation
+lazy from tracekit.checks.consistency.convergence.printed_values import is_collection, parse_result
+lazy from tracekit.checks.consistency.convergence.states.differences import describe_members
 
 MAX_SHOWN = 5
 """The number of values and replicas that a sentence names."""
@@ -114,9 +116,6 @@ def _list_values(outcomes: list[_Outcome]) -> str:
 
 def _describe_lack(lagging: _Outcome, other: _Outcome) -> str:
     """Returns a sentence on the members that set two long lists apart, if any do."""
-    from tracekit.checks.consistency.convergence.printed_values import is_collection, parse_result
-    from tracekit.checks.consistency.convergence.states.differences import describe_members
-
     first = parse_result(lagging.text)
     second = parse_result(other.text)
     is_long = max(len(lagging.text), len(other.text)) > WIDTH

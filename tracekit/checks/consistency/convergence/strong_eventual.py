@@ -18,6 +18,7 @@ from tracekit.checks.rules.timeline import splitmix64
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
+lazy from tracekit.checks.consistency.convergence.states.divergence import Divergences
 
 MAX_SHOWN = 3
 """The number of updates that a sentence names."""
@@ -68,8 +69,6 @@ def _may_lack_deliveries(replicas: Replicas, initial: States) -> Bool:
 
 def _describe(replicas: Replicas, states: States) -> Violation:
     """Returns the violation of some states that have the same updates, but not the same value."""
-    from tracekit.checks.consistency.convergence.states.divergence import Divergences
-
     _, pair = first_difference(replicas.in_file_order(states), "value")
     first, second = (replicas.name(at) for at in pair.at)
     deliveries = replicas.deliveries.at

@@ -15,6 +15,8 @@ from tracekit.base.immutable import immutable
 from tracekit.inputs.open.encodings import valid_utf8
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.trace.columns import numbers_of
+lazy from tracekit.inputs.parse.json.paths import extract_strings
+lazy from tracekit.inputs.parse.json.steps import Step
 
 Fields = dict[str, pa.Array]
 """What a wrapper says about each line: its `text`, which is null if it is lost, and any of the
@@ -82,9 +84,6 @@ def json_fields(texts: pa.Array, paths: Sequence[str]) -> Fields:
 
     A slash in a path leads into a nested object.
     """
-    from tracekit.inputs.parse.json.paths import extract_strings
-    from tracekit.inputs.parse.json.steps import Step
-
     routes = [tuple(map(Step, path.split("/"))) for path in paths]
     return dict(zip(paths, extract_strings(texts, routes), strict=True))
 

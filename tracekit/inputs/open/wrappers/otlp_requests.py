@@ -15,6 +15,10 @@ from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 import orjson
+lazy from google.protobuf.message import DecodeError
+lazy from opentelemetry.proto.logs.v1.logs_pb2 import ResourceLogs
+lazy from opentelemetry.proto.metrics.v1.metrics_pb2 import ResourceMetrics
+lazy from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans
 
 from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.wrappers.otlp_values import (
@@ -160,9 +164,6 @@ def _split_resources(stream: IO[bytes], path: Path, may_frame: bool = True) -> I
 
 def _protobuf_batch(data: bytes) -> Batch | None:
     """Returns a resource's log records, or None if it is damaged."""
-    from google.protobuf.message import DecodeError
-    from opentelemetry.proto.logs.v1.logs_pb2 import ResourceLogs
-
     try:
         logs = ResourceLogs.FromString(data)
     except DecodeError:
@@ -190,10 +191,6 @@ def _protobuf_batch(data: bytes) -> Batch | None:
 
 
 def _is_other_signal(data: bytes) -> bool:
-    from google.protobuf.message import DecodeError
-    from opentelemetry.proto.metrics.v1.metrics_pb2 import ResourceMetrics
-    from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans
-
     with suppress(DecodeError):
         scopes = ResourceSpans.FromString(data).scope_spans
         if any(span.span_id for scope in scopes for span in scope.spans):

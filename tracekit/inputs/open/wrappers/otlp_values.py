@@ -7,14 +7,13 @@ import re
 from collections.abc import Mapping
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+lazy from opentelemetry.proto.common.v1.common_pb2 import AnyValue
 
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.files import read_block
 from tracekit.inputs.open.text import open_stream
-
-if TYPE_CHECKING:
-    from opentelemetry.proto.common.v1.common_pb2 import AnyValue
 
 INSTANCE = ("service.instance.id", "k8s.pod.name", "container.id", "host.name")
 """The resource attributes that tell instances of a service apart. The first one present is used."""

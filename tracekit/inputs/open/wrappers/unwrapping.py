@@ -55,6 +55,7 @@ from tracekit.inputs.parse.lines import count_of, joined_lines, split_lines
 from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import WITHHELD, SetAsides
+lazy from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
 
 MAX_LAYERS = 5
 MAX_SOURCES = 1000
@@ -77,8 +78,6 @@ class Unwrapped:
         self._losses: list[tuple[Loss, Int64 | None]] = []
         self.removed: list[str] = []
         if has_log_records(path):
-            from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
-
             lines, losses, self._note = read_log_records(path)
             self._losses += [(loss, None) for loss in losses]
         else:

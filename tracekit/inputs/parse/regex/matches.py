@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from itertools import accumulate, chain, pairwise
-from typing import TYPE_CHECKING
 
 import numpy as np
 import pyarrow as pa
@@ -17,9 +16,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, from_arrow
-
-if TYPE_CHECKING:
-    from tracekit.inputs.parse.regex.expressions import Expression
+lazy from tracekit.inputs.parse.regex.expressions import Expression
 
 MARK = b"\1"
 MAX_GROUPS = 9

@@ -35,7 +35,7 @@ from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -56,9 +56,10 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, Account, Shape
 from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.trace import IGNORED, NO_EVENT, SetAsides, SkipKind, Trace, skip_kind
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.accounts.leftovers import Judge
+lazy from tracekit.english.headers import shorten_line
+lazy from tracekit.inputs.read.accounts.leftovers import Judge, dismissal, is_dismissed, mask
+lazy from tracekit.inputs.read.accounts.naming import names_some_lock, naming
+lazy from tracekit.trace.damage.torn import RECENT_LINES, with_torn_line
 
 Numbers = Int64 | Sequence[int]
 
@@ -366,8 +367,6 @@ class Ledger(Rejects):
         is_ended = text.ends_with_feed if text else self.data.endswith(b"\n")
         if is_ended or self.places is not None or not len(self.status) or self.status[-1] != USED:
             return trace
-        from tracekit.trace.damage.torn import RECENT_LINES, with_torn_line
-
         if rows is not None and len(rows):
             lines = np.asarray(rows) if trace.kept is None else np.asarray(rows)[trace.kept]
         elif (line := trace.get("line")) is not None:
@@ -427,8 +426,6 @@ class Ledger(Rejects):
         self, groups: list[_Group], dismissed: Sequence[str], relabelled: NDArray[np.int8]
     ) -> list[_Group]:
         """Marks the groups that the user has dismissed as ignored, and returns the others."""
-        from tracekit.inputs.read.accounts.leftovers import is_dismissed
-
         for group in groups:
             if is_dismissed(group.shape, dismissed):
                 self.status[group.lines] = PASSED_OVER
@@ -519,8 +516,6 @@ class Ledger(Rejects):
         """Yields the lines that were not understood, by shape, with what they could record."""
         if not self.messages and ((self.status == USED) | (self.status == PASSED_OVER)).all():
             return
-        from tracekit.inputs.read.accounts.leftovers import Judge
-
         # Where the reader could separate a line's message from its prefix, judge only the message.
         rest = self.status == UNEXPLAINED
         for messages in self.messages:
@@ -560,8 +555,6 @@ class Ledger(Rejects):
         """
         if not groups:
             return ()
-        from tracekit.inputs.read.accounts.leftovers import dismissal
-
         groups = sorted(
             groups, key=lambda group: (len(group.lines), not group.fields, group.lines[0])
         )
@@ -604,8 +597,6 @@ class Ledger(Rejects):
         )
         if locks is None or locks.texts is None or self.reader == DRAFTED:
             return False
-        from tracekit.inputs.read.accounts.naming import names_some_lock, naming
-
         if not names_some_lock(group.shape):
             return False
         names = locks.texts.to_pylist()
@@ -663,8 +654,6 @@ def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_G
     """Groups lines by shape, and judges each shape by its first line, rare ones first."""
     if not len(lines):
         return
-    from tracekit.inputs.read.accounts.leftovers import mask
-
     shapes = mask(texts)
     # A line may hold the remains of an event that its shape does not show. Such lines get a group
     # of their own, so that a harmless first line cannot speak for them.
@@ -739,6 +728,4 @@ def count_records(rejects: Rejects, reader: str, used: int) -> Account:
 
 def _quote(line: str) -> str:
     """Shortens a long line for the terminal. Few runs have one, so the import waits until then."""
-    from tracekit.english.headers import shorten_line
-
     return shorten_line(line)

@@ -53,6 +53,7 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.tables.arrow_types import ROW_LABELS
 from tracekit.trace.trace import SkipKind, Trace
 from tracekit.vocabulary import find_field, summarize
+lazy from tracekit.inputs.read.language.corrections import not_a_table, parse_corrections
 
 MAX_BYTES = 1 << 24
 MAX_LINE = 1 << 12
@@ -476,8 +477,6 @@ def _with_layout(
 
 def _list_corrected(data: bytes, layout: Layout, file: Path, paths: list[str]) -> list[str]:
     """Returns a table's columns after its corrections. Raises TracekitError TK211 if they misfit."""
-    from tracekit.inputs.read.language.corrections import not_a_table, parse_corrections
-
     if layout.kind == "text":
         raise not_a_table(file)
     corrections = parse_corrections(layout.corrections)

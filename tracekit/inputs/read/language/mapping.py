@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import KW_ONLY, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
@@ -18,9 +18,7 @@ from tracekit.inputs.parse.numbers import Notation
 from tracekit.inputs.read.language.message_templates import MEANING, Template
 from tracekit.inputs.read.language.patterns import Pattern
 from tracekit.trace.run import Run
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.language.line import Line
+lazy from tracekit.inputs.read.language.line import Line
 
 LIBRARY = Path(__file__).parents[1] / "mappings" / "library"
 UNSAVED = Path("the draft")

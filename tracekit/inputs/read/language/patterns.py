@@ -27,6 +27,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+lazy import regex
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
@@ -350,8 +351,6 @@ def _for_re2(tree: Any, names: dict[int, str]) -> Expression | None:
 
 
 def _for_backtracking(tree: Any, names: dict[int, str], at: str) -> Backtracking:
-    import regex
-
     writer = _Writer({}, other_groups="", end=r"\Z")
     text = writer.pattern(tree)
     if writer.unrolled > MAX_UNROLLED:

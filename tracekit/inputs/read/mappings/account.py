@@ -29,6 +29,9 @@ from tracekit.trace.building.assemble import NO_PROCESS, UNKNOWN_KIND
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import IGNORED, Trace
+lazy from tracekit.base.spelling import split_words
+lazy from tracekit.english.lists import WORDS
+lazy from tracekit.inputs.read.accounts.leftovers import fields_with_signs
 
 ApplySources = Callable[[LogTable, Sequence[Source]], Mapping[str, Values]]
 
@@ -64,9 +67,6 @@ def require_events(path: Path, mapping: MappingFile, table: LogTable, data: byte
         not calls or mapping.selects_rows or any(table.column(name).present.any() for name in calls)
     ):
         return
-
-    from tracekit.base.spelling import split_words
-    from tracekit.english.lists import WORDS
 
     if calls:
         verbs = {word for words in WORDS["calls"].values() for word in words.split()}
@@ -244,8 +244,6 @@ def _enter_vague(
     """
     if not vague.any():
         return
-    from tracekit.inputs.read.accounts.leftovers import fields_with_signs
-
     columns = events.columns
     recorded = {name: columns[name].present for name in fields_with_signs() if name in columns}
     if "name" in columns:  # the name says what happened to a lock, or in a snapshot

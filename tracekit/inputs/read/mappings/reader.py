@@ -46,6 +46,8 @@ from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary.paxos import BALLOTS
+lazy from tracekit.inputs.read.mappings.events.separate_tests import separate_tests
+lazy from tracekit.inputs.read.mappings.span_rows import with_span_rows
 
 SHOWN = 6
 WANTED = {
@@ -179,8 +181,6 @@ def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
 
     They are merged first, since any of them may have the writes.
     """
-    from tracekit.inputs.read.mappings.span_rows import with_span_rows
-
     path = paths[0] if len(paths) == 1 else Path(", ".join(path.name for path in paths))
     guesses = Guesses(mapping, partial(read_spans_with, paths))
     with collector_paused():
@@ -229,8 +229,6 @@ def _apply(
     every = keep_understood(reduce(Events.merge, events), table, mapping, rejects, mapped_columns)
     every = complete_channels(every, mapping)
     if mapping.tests:
-        from tracekit.inputs.read.mappings.events.separate_tests import separate_tests
-
         every = separate_tests(every, rejects.line_of(table.lines[every.rows]), headers, guesses)
 
     return build_trace(

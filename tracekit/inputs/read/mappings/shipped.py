@@ -8,6 +8,7 @@ from pathlib import Path
 
 from tracekit.inputs.read.format import Format
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.read.mappings.reader import read_mapped
 
 FOLDER = Path(__file__).parent / "library"
 # How many lines with a signature's phrase are tried, and how much of each on either side of the
@@ -49,8 +50,6 @@ def _has_line(text: bytes, phrase: bytes, pattern: bytes) -> bool:
 
 
 def _read(mapping: Path, path: Path) -> list[Trace]:
-    from tracekit.inputs.read.mappings.reader import read_mapped
-
     return read_mapped(path, mapping)
 
 

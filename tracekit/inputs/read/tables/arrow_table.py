@@ -14,6 +14,7 @@ import numpy as np
 import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
+lazy import duckdb
 
 from tracekit.base.arrays import Int64, concat
 from tracekit.base.exact_json import EXACT
@@ -198,8 +199,6 @@ def _json_values(array: pa.Array, at: str) -> pa.Array:
         array = array.cast(pa.large_string())
         if not matching(array.drop_null(), r'["\\\x00-\x1f]').any():
             return pc.binary_join_element_wise(_large('"'), array, _large('"'), _large(""))
-    import duckdb
-
     with _database().cursor() as session:
         try:
             session.register("log", pa.table({"cell": array}))
@@ -216,6 +215,4 @@ def _database() -> Any:
 
     Opening it takes longer than reading a small table.
     """
-    import duckdb
-
     return duckdb.connect()

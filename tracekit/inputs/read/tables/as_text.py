@@ -7,11 +7,13 @@ from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
 from tracekit.inputs.parse.lines import joined_lines
 from tracekit.trace.columns import is_list, is_text, numbers_of
 from tracekit.trace.tables.arrow_types import plain
+lazy from tracekit.inputs.read.tables.arrow_table import json_objects, require_rows
 
 SAMPLE = 10_000
 MIN_SAMPLE = 100
@@ -50,8 +52,6 @@ def _find_news(cells: pa.Array, *, by_numbers: bool) -> int:
 
     by_numbers: whether a few different numbers count as words.
     """
-    import pyarrow.compute as pc
-
     find_inside = partial(_find_news, by_numbers=by_numbers)
     kind = cells.type
     first = max(0, pc.index(cells.is_valid(), True).as_py())
@@ -76,8 +76,6 @@ def _find_news(cells: pa.Array, *, by_numbers: bool) -> int:
 
 def as_json_lines(path: Path, table: pa.Table) -> MemoryPath:
     """Returns a table as a file with one object for each row."""
-    from tracekit.inputs.read.tables.arrow_table import json_objects, require_rows
-
     require_rows(table, str(path))
     lines = np.arange(1, len(table) + 1)
     origin = Origin(path.name, [path.name], np.zeros(len(table), np.int64), lines, unit="row")

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
 from tracekit.base.immutable import immutable
@@ -184,8 +185,6 @@ def _unify_orders(texts: pa.Array) -> Int64:
     flat = np.flatnonzero(matching(texts, FLAT))
     if not len(flat):
         return same
-    import pyarrow.compute as pc
-
     lists = pc.split_pattern(pc.utf8_slice_codeunits(texts.take(flat), 1, -1), ",")
     members = pc.ascii_trim_whitespace(lists.flatten()).dictionary_encode()
     member = members.indices.to_numpy()

@@ -49,6 +49,7 @@ from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import SetAsides, Trace
 from tracekit.vocabulary import find_field
+lazy from tracekit.inputs.read.formats.native.json_values import Values
 
 NAME = "jepsen-edn"
 EXAMPLE = "{:index 0, :time 1209, :type :invoke, :process 0, :f :write, :value 3}"
@@ -384,8 +385,6 @@ def _convert(column: Column, wanted: Type) -> AnyColumn | None:
 
     Returns None if a value has another type. The checks that need the field then say so.
     """
-    from tracekit.inputs.read.formats.native.json_values import Values
-
     if column.texts is None:
         numbers, codes = factorize(column.array)
         distinct = numbers.tolist()

@@ -19,6 +19,9 @@ from tracekit.trace.columns import Column
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess, in_every_reading
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.parse.regex.captures import extract_groups
+lazy from tracekit.inputs.parse.times.columns import parse_stamps
+lazy from tracekit.inputs.parse.times.rollovers import unwrap
 
 READERS = ("jepsen-edn", "jepsen-log")
 LOGGER = r"^[A-Z\[\] ]*(?P<time>[\d/-]+[T :.][\d:.,+-]*[\dZ])"
@@ -42,8 +45,6 @@ def with_logger_times(trace: Trace, lines: pa.Array, *, starts_test: bool = Fals
     # From grep -n, 12:10 is a line and a process.
     if not start or not re.search(r":\d\d:|\.", start["time"]):
         return trace
-    from tracekit.inputs.parse.regex.captures import extract_groups
-
     (written,) = extract_groups(lines[first : line.array.max()], LOGGER).flatten()
     return with_line_times(trace, written.take(line.array - 1 - first), starts_test=starts_test)
 
@@ -52,8 +53,6 @@ def with_line_times(trace: Trace, written: pa.Array, *, starts_test: bool = Fals
     """Gives a history without times of its own those of its lines, if each event's line has one."""
     if "time_ns" in trace or not len(trace) or written.null_count:
         return trace
-    from tracekit.inputs.parse.times.columns import parse_stamps
-
     times = parse_stamps(written)
     if times is None:
         return trace
@@ -69,8 +68,6 @@ def with_line_times(trace: Trace, written: pa.Array, *, starts_test: bool = Fals
 
 def past_rollovers(log: Trace) -> Trace:
     """Continues the lines' times past midnight or New Year, if they lack the date or the year."""
-    from tracekit.inputs.parse.times.rollovers import unwrap
-
     period = next(
         (facts_of(one)["period_ns"] for one in log.inferred if LINE_TIMES in facts_of(one)), 0
     )

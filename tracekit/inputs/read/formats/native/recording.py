@@ -75,6 +75,7 @@ from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
 from tracekit.trace.trace import TORN, Trace
 from tracekit.trace.values.long_integers import digit_columns, may_be_rounded
 from tracekit.vocabulary import domain_fields, find_field
+lazy from tracekit.inputs.parse.json.documents import one_per_line, split_documents
 
 NAME = "tracekit-jsonl"
 EXAMPLE = '{"process":"n1","kind":"send","message":"n1:0","lamport":1,"vclock":{"n1":1}}'
@@ -156,8 +157,6 @@ def _open(path: Path, scope: ChunkScope) -> tuple[Text, Ledger]:
     text = Text(path, is_partial=scope.is_chunked)
     records = None
     if DOCUMENT.match(head_of(path).removeprefix(BOM_UTF8)):
-        from tracekit.inputs.parse.json.documents import one_per_line, split_documents
-
         records = split_documents(*split_lines(read_text(path)), REQUIRED, str(path))
         if records:
             scope.require_whole("JSON that is not one object per line", "write one object per line")

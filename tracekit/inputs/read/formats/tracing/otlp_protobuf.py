@@ -14,9 +14,14 @@ import re
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import IO, Any
 
 import numpy as np
+lazy from google.protobuf.message import DecodeError
+lazy from opentelemetry.proto.logs.v1.logs_pb2 import ScopeLogs
+lazy from opentelemetry.proto.metrics.v1.metrics_pb2 import ScopeMetrics
+lazy from opentelemetry.proto.resource.v1.resource_pb2 import Resource
+lazy from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans
 
 from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.wrappers.otlp_values import (
@@ -33,9 +38,6 @@ from tracekit.inputs.read.formats.tracing.messages import Field, ProtobufMessage
 from tracekit.inputs.read.formats.tracing.otlp import BATCH, add_spans
 from tracekit.inputs.read.formats.tracing.spans import Spans, no_spans
 from tracekit.trace.trace import Trace
-
-if TYPE_CHECKING:
-    from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans
 
 NAME = "otlp-protobuf"
 EXAMPLE = "the body of a POST to /v1/traces"
@@ -119,8 +121,6 @@ class _Reader:
         self.spans.resolve_places(np.array(self.places, np.int64))
 
     def _resource(self, length: int) -> None:
-        from opentelemetry.proto.resource.v1.resource_pb2 import Resource
-
         self.places.append(-1)
         for number, size in self._fields(length):
             if number == RESOURCE:
@@ -144,9 +144,6 @@ class _Reader:
 
         Logs and metrics come in the same outer messages, and are ignored.
         """
-        from google.protobuf.message import DecodeError
-        from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans
-
         try:
             scope = ScopeSpans.FromString(data)
         except DecodeError:
@@ -179,8 +176,6 @@ class _Reader:
 
     def _parse(self, message: Any, size: int) -> list[Any]:
         """Returns a list with the next message, or an empty list if it is damaged."""
-        from google.protobuf.message import DecodeError
-
         try:
             return [message.FromString(self._take(size))]
         except DecodeError:
@@ -241,10 +236,6 @@ def _as_field(number: int, data: bytes) -> bytes:
 
 def _count_other_signals(data: bytes) -> tuple[int, int]:
     """Returns the numbers of log records and of metrics in a scope."""
-    from google.protobuf.message import DecodeError
-    from opentelemetry.proto.logs.v1.logs_pb2 import ScopeLogs
-    from opentelemetry.proto.metrics.v1.metrics_pb2 import ScopeMetrics
-
     with suppress(DecodeError):
         logs = ScopeLogs.FromString(data).log_records
         if all(

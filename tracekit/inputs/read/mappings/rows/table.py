@@ -6,7 +6,6 @@ import re
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
 import pyarrow as pa
@@ -30,9 +29,9 @@ from tracekit.inputs.read.tables.json_table import JsonTable, load_embedded
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import IGNORED, TORN
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.language.corrections import Corrections
+lazy from tracekit.inputs.read.language.corrections import Corrections, parse_corrections
+lazy from tracekit.inputs.read.mappings.rows.csv_table import read_csv
+lazy from tracekit.inputs.read.tables.arrow_table import ArrowTable
 
 FILE = "@file"
 PATH = "@path"
@@ -61,8 +60,6 @@ def read_table(
 
 
 def _corrections_of(layout: Layout) -> Corrections:
-    from tracekit.inputs.read.language.corrections import parse_corrections
-
     return parse_corrections(layout.corrections)
 
 
@@ -168,8 +165,6 @@ def _skip_lines(chosen: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, r
 
 
 def _read_arrow(rows: pa.Table, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
-    from tracekit.inputs.read.tables.arrow_table import ArrowTable
-
     table = ArrowTable(rows, rejects.source, needs)
     if isinstance(rejects, Ledger):
         rejects.in_rows(table.lines, table.texts_at)
@@ -179,8 +174,6 @@ def _read_arrow(rows: pa.Table, layout: Layout, needs: Needs, rejects: Rejects) 
 
 
 def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
-    from tracekit.inputs.read.mappings.rows.csv_table import read_csv
-
     data = with_line_feeds(data)
     if _filters_lines(layout):
         # Ignored lines become blank, so that the others keep their numbers.
