@@ -56,7 +56,9 @@ from tracekit.trace.trace import Trace
 lazy from tracekit.analysis.causes import explain, quote
 lazy from tracekit.analysis.ids.check import check_with_ids
 lazy from tracekit.analysis.ids.reading import read_with_ids
-lazy from tracekit.analysis.parts.large_input import LargeInput
+
+# A small run does not pay for this import.
+lazy from tracekit.analysis.parts.large_input import LargeInput, large_input
 lazy from tracekit.analysis.parts.undecided_prose import starts_undecided, stays_undecided
 lazy from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_or_raise
 lazy from tracekit.analysis.summary.model import TROUBLE, LogSummary
@@ -255,9 +257,6 @@ class Analyst:
     def _start_large(self) -> LargeInput:
         """Returns `large`. The first call makes its scratch folder and starts its workers."""
         if self.large is None:
-            # A small run does not pay for this import.
-            from tracekit.analysis.parts.large_input import large_input
-
             resources = self.resources
             large = large_input(
                 engine=resources.engine,

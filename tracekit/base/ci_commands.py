@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import json
 import re
+lazy import tomllib
 
 COMMAND = r"(?i)(?<![^\r\n])(?:[^\S\r\n]|\x1b\[\d+m)*::(?=[a-z])|##(?:vso|teamcity)?\["
 TOML_TOKEN = (
@@ -41,7 +42,6 @@ def defuse_xml(text: str) -> str:
 
 def defuse_toml(text: str) -> str:
     """Escapes the commands in TOML. A literal string has no escapes, so it becomes a basic one."""
-    import tomllib
 
     def rewrite(match: re.Match[str]) -> str:
         token = match[0]

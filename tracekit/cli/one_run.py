@@ -12,11 +12,13 @@ from tracekit.base.words import clean
 from tracekit.cli import analyze
 from tracekit.cli.output import emit
 from tracekit.cli.text import avoid_pandas_import, read_with_progress
+lazy from tracekit.errors import TracekitError
 lazy from tracekit.inputs.config import Config
 lazy from tracekit.inputs.find.paths import Files
 lazy from tracekit.inputs.settings import Settings
 lazy from tracekit.inputs.whole.one_file import Reader
-lazy from tracekit.inputs.whole.runs import Inputs
+lazy from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
+lazy from tracekit.trace.files.output import same_file
 lazy from tracekit.trace.trace import Trace
 
 SHARED = (
@@ -53,10 +55,6 @@ def read_with_settings(
 
     output: a file that the caller is going to write. It must not be one that is read.
     """
-    from tracekit.errors import TracekitError
-    from tracekit.inputs.whole.runs import read_run, read_runs
-    from tracekit.trace.files.output import same_file
-
     given = dict(options)
     config = analyze.config_of(given.pop("config_file"), given.pop("no_config"), given)
     paths: list[str] = []

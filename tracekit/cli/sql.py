@@ -27,7 +27,7 @@ lazy from tracekit.api.sql import query_source
 lazy from tracekit.base.spreadsheet import escape
 lazy from tracekit.explain.queries import can_query_lines, query_lines
 lazy from tracekit.inputs.find.paths import Files
-lazy from tracekit.inputs.whole.runs import Inputs
+lazy from tracekit.inputs.whole.runs import Inputs, read_runs
 
 # The most rows shown in a table, and the number of rows written at a time.
 SHOWN = 100
@@ -131,8 +131,6 @@ def command(
 def _query(
     sources: tuple[str, ...], choices: Sequence[Choice], query: str, settings: Settings
 ) -> AbstractContextManager[DuckDBPyRelation]:
-    from tracekit.inputs.whole.runs import read_runs
-
     given: list[Files] = []  # A pipe can be read only once.
 
     def gather(files: Files, *more: Any, **keywords: Any) -> Inputs:

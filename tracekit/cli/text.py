@@ -27,6 +27,7 @@ from tracekit.base.words import clean, parse_duration, parse_size
 from tracekit.cli.output import emit
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice
+lazy from tracekit.execution import STEPS_PER_SECOND, Budget, watching_budgets
 lazy from tracekit.inputs.find.paths import stored_history
 lazy from tracekit.inputs.recognize.drafting import how_to_save
 lazy from tracekit.inputs.settings import Settings
@@ -279,8 +280,6 @@ def check_progress(
     Checks differ too much in cost for their number to measure progress.
     named: whether the other checks are shown too, by name alone.
     """
-    from tracekit.execution import STEPS_PER_SECOND, Budget, watching_budgets
-
     current = ""
 
     def start_check(name: str, done: int, total: int) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from enum import StrEnum
 from functools import cache
+lazy from http import HTTPStatus  # Start-up does without it.
 
 from tracekit.base.spelling import split_words
 
@@ -128,8 +129,6 @@ def is_known_outcome(word: str) -> bool:
 
 @cache
 def _http_statuses() -> set[str]:
-    from http import HTTPStatus  # Start-up does without it.
-
     return {str(status.value) for status in HTTPStatus}
 
 

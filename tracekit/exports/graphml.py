@@ -4,16 +4,15 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+lazy import networkx as nx
 
 from tracekit.base.words import clean
 from tracekit.exports.window import DECLARATIONS, Window, diagram
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
-
-if TYPE_CHECKING:
-    import networkx as nx
 
 MAX_EVENTS = 100_000
 """networkx needs a few kilobytes for each event."""
@@ -24,8 +23,6 @@ def graph_of(window: Window) -> nx.DiGraph[int]:
 
     An edge's `reason` is ``same process`` or ``message``.
     """
-    import networkx as nx
-
     graph: nx.DiGraph[int] = nx.DiGraph()
     graph.add_nodes_from(window.rows.tolist())
     rows = window.rows[window.trace.kind[window.rows] != Kind.FAULT]
@@ -45,8 +42,6 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
 
     Raises TracekitError TK241 above `MAX_EVENTS`.
     """
-    import networkx as nx
-
     window.limit(MAX_EVENTS, "GraphML")
     graph = graph_of(window)
     trace = window.trace

@@ -9,7 +9,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from tracekit.base.proxy import LOOPBACK
 from tracekit.errors import TracekitError
@@ -17,9 +17,8 @@ from tracekit.record.clients import describe_error
 from tracekit.record.network import Link
 from tracekit.record.signals import require_unix, uninterrupted
 
-if TYPE_CHECKING:
-    from tracekit.record.host import Host
-
+# Listing the systems for --help must not load psutil.
+lazy from tracekit.record.host import Host
 
 WAIT_LIMIT_S = 120.0
 """How long to wait for something that should happen promptly. It is generous enough for a busy
@@ -179,9 +178,6 @@ class Cluster(ABC):
     # Processes
 
     def __enter__(self) -> Self:
-        # Listing the systems for --help must not load psutil.
-        from tracekit.record.host import Host
-
         with ExitStack() as on_error:
             with uninterrupted():
                 self._host = Host(refuses_root=self.refuses_root, kill_signal=self.kill_signal)

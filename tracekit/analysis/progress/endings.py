@@ -22,7 +22,11 @@ from tracekit.english.trouble import CRASH, MAY_BE_ERROR
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
 from tracekit.inputs.lines.texts import ENDING, Text
 from tracekit.trace.provenance.accounts import DRAFTED
-lazy from tracekit.analysis.summary.choosing import summarize_last_errors, summarize_shapes
+lazy from tracekit.analysis.summary.choosing import (
+    summarize,  # A healthy run does not pay for it.
+    summarize_last_errors,
+    summarize_shapes,
+)
 
 MAX_QUOTES = 4
 ANY_ERROR = f"{MAY_BE_ERROR}|{CRASH}"
@@ -79,8 +83,6 @@ def summarize_loops(logs: Logs, shapes: set[str]) -> LogSummary | None:
 def _summarize(
     texts: Mapping[str, Text], harmless: Mapping[str, Int64] | None = None
 ) -> LogSummary:
-    from tracekit.analysis.summary.choosing import summarize  # A healthy run does not pay for it.
-
     return summarize(texts, harmless)
 
 

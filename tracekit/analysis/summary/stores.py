@@ -12,6 +12,7 @@ from tracekit.english.trouble import CRASH
 from tracekit.inputs.lines.files import find_node_logs, open_logs
 from tracekit.inputs.parse.lines import all_lines
 from tracekit.trace.columns import matching
+lazy from tracekit.analysis.summary.choosing import summarize  # A healthy run does not pay for it.
 
 LAST_BYTES = 1 << 16
 
@@ -21,8 +22,6 @@ def summarize_store(histories: Iterable[Path], needs_lead: bool) -> LogSummary |
     logs = [log for log in find_node_logs(histories) if needs_lead or _may_end_in_panic(log)]
     if not logs:
         return None
-    from tracekit.analysis.summary.choosing import summarize  # A healthy run does not pay for it.
-
     summary = summarize(open_logs(logs))
     return summary if needs_lead else summary.only(Part.PANIC).where(lambda one: one.is_recent)
 

@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from dataclasses import KW_ONLY
 
 import numpy as np
+lazy import pyarrow.compute as pc  # Importing it takes longer than checking a small run.
 
 from tracekit.base.arrays import Bool, Int64, concat, unique
 from tracekit.base.immutable import immutable
@@ -177,8 +178,6 @@ def _count_items(trace: Trace) -> Iterator[Int64]:
     commands = trace.get("smr.command")
     if commands is None or commands.texts is None or not matching(commands.texts, r",|^\[").any():
         return
-    import pyarrow.compute as pc  # Importing it takes longer than checking a small run.
-
     items = pc.replace_substring_regex(commands.texts, r"^\[(.*)\]$", r"\1")
     for _ in range(MAX_DEPTH):
         items = pc.replace_substring_regex(items, _NESTED, "_")

@@ -17,6 +17,7 @@ from tracekit.record.server_files import ServerFiles
 from tracekit.record.signals import interruptible
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
+lazy from tracekit.cli.record._following import showing_violations
 
 Record = Callable[[History, Callable[[str], None], ServerFiles], None]
 """Fills a history, says what it does, and keeps the servers' files."""
@@ -47,8 +48,6 @@ def record_and_save(record: Record, run: Run, output: str, *, follow: bool) -> R
     was_interrupted = False
     with ExitStack() as stack, interruptible() as shield:
         if follow:
-            from tracekit.cli.record._following import showing_violations
-
             stack.enter_context(showing_violations(history, run, say))
         try:
             with show_rates(history, say):

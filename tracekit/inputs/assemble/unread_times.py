@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
 import pyarrow as pa
@@ -39,9 +38,8 @@ from tracekit.trace.provenance.accounts import BY_CELLS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import find_field
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.records.finding import TableFile
+lazy from tracekit.inputs.read.records.finding import TableFile, open_table
+lazy from tracekit.inputs.read.records.roles import list_times, unit_of
 
 PLACES = {"line", "index"}
 DATA = ("key", "value", "txn", "peer")
@@ -91,11 +89,11 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
     if line is None:
         return None
     uses = [use for account in log.accounts for use in account.templates]
-    if any(use.basis == BY_CELLS and "=" in use.line.rpartition("=>")[0] for use in uses):
-        from tracekit.inputs.read.records.finding import open_table
-
-        if start := open_table(file, max_bytes=HEAD):
-            return _find_in_cells(log, file, line.array, start)
+    is_read_by_cells = any(
+        use.basis == BY_CELLS and "=" in use.line.rpartition("=>")[0] for use in uses
+    )
+    if is_read_by_cells and (start := open_table(file, max_bytes=HEAD)):
+        return _find_in_cells(log, file, line.array, start)
     rows = line.array - 1
     texts = read_records(file, int(rows.min()) + SAMPLE)
     sample = texts.take(unique(rows[rows < len(texts)])[:SAMPLE])
@@ -120,9 +118,6 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
 
 def _find_in_cells(log: Trace, file: Path, lines: Int64, table: TableFile) -> Evidence | None:
     """Does the same for a table that is read by its cells, whatever its container is."""
-    from tracekit.inputs.read.records.finding import open_table
-    from tracekit.inputs.read.records.roles import list_times, unit_of
-
     for name in list_times(table.records):
         if _is_field(log, _cells_at(table, name, lines[:SAMPLE])):
             continue

@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import cache, cached_property, partial
 from itertools import chain, pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -28,11 +28,10 @@ from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.trace.columns import matching
 lazy from tracekit.inputs.lines.stacks import find_heads
+lazy from tracekit.inputs.lines.table import LineTable  # Most healthy runs need none.
+lazy from tracekit.inputs.open.wrappers.lines import UnwrappedLines
+lazy from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
 lazy from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
-
-if TYPE_CHECKING:
-    from tracekit.inputs.lines.table import LineTable
-    from tracekit.inputs.open.wrappers.lines import UnwrappedLines
 
 REACH = 20_000
 """A stretch has at least this many lines on each side of its point, and at the end of the log."""
@@ -110,8 +109,6 @@ class Text:
 
     def table(self, numbers: Int64, texts: pa.Array) -> LineTable:
         """Returns some of these lines as a table."""
-        from tracekit.inputs.lines.table import LineTable  # Most healthy runs need none.
-
         return LineTable(self.file, numbers, texts.cast(pa.large_string()), self.wrapper_times)
 
     def tables(self) -> Iterator[LineTable]:
@@ -285,8 +282,6 @@ def read_pieces(path: Path, last: int | None = None) -> Iterator[tuple[Int64, pa
     """
     with suppress(TracekitError, OSError):
         if has_log_records(path):
-            from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
-
             records = read_log_records(path).lines
             if len(records.numbers):
                 yield records.numbers, records.texts

@@ -13,6 +13,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+lazy from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError
+
 from tracekit.base.proxy import LOOPBACK
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
@@ -46,8 +48,6 @@ class ZooKeeperClient(VersionedClient):
             raise ConnectionError("the server opened no session")
 
     def get(self, key: str) -> tuple[Any, int]:
-        from kazoo.exceptions import NoNodeError
-
         if self._sync:
             self._wait(self._zk.sync_async(key))
         try:
@@ -59,8 +59,6 @@ class ZooKeeperClient(VersionedClient):
         return json.loads(data), stat.version
 
     def write(self, key: str, value: int) -> None:
-        from kazoo.exceptions import NoNodeError
-
         try:
             self.revision = self._wait(self._zk.set_async(key, json.dumps(value).encode())).mzxid
         except NoNodeError:
@@ -68,8 +66,6 @@ class ZooKeeperClient(VersionedClient):
                 self.write(key, value)
 
     def put_if(self, key: str, value: Any, version: int) -> bool:
-        from kazoo.exceptions import BadVersionError, NodeExistsError
-
         data = json.dumps(value).encode()
         try:
             if version == ABSENT:
@@ -82,8 +78,6 @@ class ZooKeeperClient(VersionedClient):
         return True
 
     def clean_up(self, keys: list[str]) -> None:
-        from kazoo.exceptions import NoNodeError
-
         for pending in [self._zk.delete_async(key) for key in keys]:
             with suppress(NoNodeError):
                 self._wait(pending)

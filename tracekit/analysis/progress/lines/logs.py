@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import cached_property, partial
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -20,11 +19,11 @@ from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, has_several_logs
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED
-lazy from tracekit.inputs.parse.runners.headers import FAILS, PASSES
 
-if TYPE_CHECKING:
-    from tracekit.analysis.progress.lines.reading import Reader
-    from tracekit.inputs.lines.table import LineTable
+# Most runs need no stretch, and do not pay for these imports.
+lazy from tracekit.analysis.progress.lines.reading import Reader
+lazy from tracekit.inputs.lines.table import LineTable
+lazy from tracekit.inputs.parse.runners.headers import FAILS, PASSES
 
 USUAL = REACH // 2
 """This many lines before an event show what was usual until then."""
@@ -174,9 +173,6 @@ class RunLog:
         return self._stretches[line // REACH]
 
     def _reader(self) -> Reader:
-        # Most runs need no stretch, and do not pay for these imports.
-        from tracekit.analysis.progress.lines.reading import Reader
-
         return Reader(self.execution, self.rows, self.numbers)
 
 

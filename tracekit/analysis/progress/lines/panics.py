@@ -30,6 +30,7 @@ from tracekit.english.trouble import (
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED, STOPPING
+lazy from tracekit.inputs.lines.table import STAMP  # Only a run with a panic needs it.
 lazy from tracekit.inputs.parse.runners.headers import FAILURE_REPORT
 
 EXCEPTION = f"{TRACEBACK}|{UNCAUGHT}|{FATAL}"
@@ -109,8 +110,6 @@ class _SignsOfLife:
     """
 
     def __init__(self, stretch: Stretch, trace: Trace, is_panic: Bool) -> None:
-        from tracekit.inputs.lines.table import STAMP  # Only a run with a panic needs it.
-
         self.stretch = stretch
         self.is_panic = is_panic
         self.is_abort = stretch.search(ABORT)

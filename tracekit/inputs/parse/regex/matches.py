@@ -7,6 +7,7 @@ from itertools import accumulate, chain, pairwise
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc  # Built-in patterns do without it.
 
 from tracekit.base.arrays import Int64
 from tracekit.base.arrow_functions import take
@@ -17,6 +18,7 @@ from tracekit.inputs.parse.lines import offsets_of
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, from_arrow
 lazy from tracekit.inputs.parse.regex.expressions import Expression
+lazy from tracekit.inputs.parse.regex.programs import compile_search  # Only long texts need it.
 
 MARK = b"\1"
 MAX_GROUPS = 9
@@ -129,8 +131,6 @@ def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int)
 
     Returns None if it cannot.
     """
-    from tracekit.inputs.parse.regex.programs import compile_search  # Only long texts need it.
-
     program = compile_search(expression.text)
     if (
         program is None
@@ -154,8 +154,6 @@ def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int)
 
 def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matches:
     """Has RE2 rewrite each match as its groups between marker bytes, to avoid a Python loop."""
-    import pyarrow.compute as pc  # Built-in patterns do without it.
-
     parts = len(expression.groups) + 1
     searched = pa.array([data[begin:end].replace(MARK, b" ")], pa.large_string())
     written = MARK + MARK.join(b"\\%d" % part for part in range(parts)) + MARK

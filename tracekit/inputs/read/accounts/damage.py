@@ -14,11 +14,13 @@ from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc  # It is slow to import, and most logs have no seam.
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.inputs.open.encodings import GARBAGE
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.trace.columns import matching
+lazy from tracekit.inputs.parse.regex.expressions import Expression  # It is slow to import.
 
 AreRecords = Callable[[pa.Array], Bool]
 
@@ -101,8 +103,6 @@ class Damage:
 
     def break_at_seams(self, texts: pa.Array) -> pa.Array:
         """Puts a line feed at each seam."""
-        import pyarrow.compute as pc  # It is slow to import, and most logs have no seam.
-
         return pc.replace_substring_regex(texts, f"({GLUE})({self._short_starts})", "\\1\n\\2")
 
     def run_into_lines(self, texts: pa.Array) -> Bool:
@@ -175,8 +175,6 @@ def _split(texts: pa.Array, after: str, starts: str) -> Seams:
     rows = np.flatnonzero(_have_seams(texts, after, starts))
     if not len(rows):
         return Seams(rows, texts[:0], texts[:0])
-    from tracekit.inputs.parse.regex.expressions import Expression  # It is slow to import.
-
     halves = f"^(?P<head>.*?{_OWN_START}{after})(?P<tail>(?:{starts}).*)"
     return Seams(rows, *Expression(halves, ("head", "tail")).extract(texts.take(rows)).flatten())
 

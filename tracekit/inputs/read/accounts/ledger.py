@@ -576,7 +576,7 @@ class Ledger(Rejects):
             dismiss = dismissal(group.shape) if is_offered else ""
             line = " ".join(group.example.split())
             example = shorten(line)
-            quote = "" if example == line else _quote(line)
+            quote = "" if example == line else shorten_line(line)
             shapes.append(Shape(example, place, number, group.fields, dismiss, quote=quote))
         return tuple(sorted(shapes, key=lambda shape: shape.count))
 
@@ -724,8 +724,3 @@ def count_records(rejects: Rejects, reader: str, used: int) -> Account:
         ignored=ignored,
         shapes=tuple(shapes),
     )
-
-
-def _quote(line: str) -> str:
-    """Shortens a long line for the terminal. Few runs have one, so the import waits until then."""
-    return shorten_line(line)

@@ -47,6 +47,7 @@ from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary.paxos import BALLOTS
 lazy from tracekit.inputs.read.mappings.events.separate_tests import separate_tests
+lazy from tracekit.inputs.read.mappings.servers import Servers
 lazy from tracekit.inputs.read.mappings.span_rows import with_span_rows
 
 SHOWN = 6
@@ -108,8 +109,6 @@ def read_with(
             headers = np.flatnonzero(rejects.status[: table.lines[0]] == USED) + 1
             guesses.scope.keep += headers[:1].tolist()
         if mapping.servers is not None:
-            from tracekit.inputs.read.mappings.servers import Servers
-
             table = Servers(table, path, rejects, guesses).assign(mapped_columns)
         if not len(table) and set(map(skip_kind, rejects.counts)) == {SkipKind.IGNORED}:
             rejects.refuse_undecoded(path)

@@ -37,6 +37,7 @@ from tracekit.kernels.edn.maps import (
 )
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column
+lazy from tracekit.inputs.parse import edn  # Most histories never need the complete parser.
 
 OPERATIONS = 1 << 15
 """The maximum number of operations in a batch. With more, the C library would get fresh pages from
@@ -460,8 +461,6 @@ def _rewrite_unusual(scanned: _Scanned, written: Callable[[str], str]) -> bytes:
 
 
 def _to_plain_form(text: str) -> str:
-    from tracekit.inputs.parse import edn  # Most histories never need the complete parser.
-
     try:
         return edn.plain_map(edn.parse(text))
     except edn.EdnError as error:
@@ -478,8 +477,6 @@ def _to_error(text: str, reason: str = "the map cannot be read") -> str:
 
 def canonical_edn(text: str, *, exact: bool = False) -> str | None:
     """Converts one EDN form to canonical JSON, or None for nil. Raises EdnError."""
-    from tracekit.inputs.parse import edn
-
     form = edn.parse(text)
     return None if form is None else edn.to_json(form, exact=exact)
 

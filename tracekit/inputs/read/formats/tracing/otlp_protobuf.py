@@ -18,6 +18,7 @@ from typing import IO, Any
 
 import numpy as np
 lazy from google.protobuf.message import DecodeError
+lazy from opentelemetry.proto.common.v1.common_pb2 import AnyValue
 lazy from opentelemetry.proto.logs.v1.logs_pb2 import ScopeLogs
 lazy from opentelemetry.proto.metrics.v1.metrics_pb2 import ScopeMetrics
 lazy from opentelemetry.proto.resource.v1.resource_pb2 import Resource
@@ -211,8 +212,6 @@ class _Reader:
             self._flush()
 
     def _flush(self) -> None:
-        from opentelemetry.proto.common.v1.common_pb2 import AnyValue
-
         scope = ProtobufMessages(bytes(self.waiting), np.array([0]), np.array([len(self.waiting)]))
         _, batch = scope.children(Field("spans", SPANS))
         place = np.array(self.owners, np.int64)

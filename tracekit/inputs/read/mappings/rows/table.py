@@ -29,7 +29,7 @@ from tracekit.inputs.read.tables.json_table import JsonTable, load_embedded
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import IGNORED, TORN
-lazy from tracekit.inputs.read.language.corrections import Corrections, parse_corrections
+lazy from tracekit.inputs.read.language.corrections import parse_corrections
 lazy from tracekit.inputs.read.mappings.rows.csv_table import read_csv
 lazy from tracekit.inputs.read.tables.arrow_table import ArrowTable
 
@@ -50,17 +50,13 @@ def read_table(
     filtered = (kept.column for kept in layout.filters if kept.column)
     needs = needs._replace(paths=[*needs.paths, *layout.templates, *filtered])
     if layout.corrections:
-        needs = _corrections_of(layout).translate(needs)
+        needs = parse_corrections(layout.corrections).translate(needs)
     if isinstance(data, bytes):
         read = {"jsonl": _read_json, "csv": _read_csv, "text": _read_text}[layout.kind]
         table = read(data, layout, needs, rejects)
     else:
         table = _read_arrow(data, layout, needs, rejects)
     return select_rows(table, layout, file, rejects)
-
-
-def _corrections_of(layout: Layout) -> Corrections:
-    return parse_corrections(layout.corrections)
 
 
 def _filters_lines(layout: Layout) -> bool:
@@ -99,7 +95,9 @@ def add_templates(table: LogTable, path: str, templates: Sequence[Template]) -> 
 def select_rows(table: LogTable, layout: Layout, file: Path, rejects: Rejects) -> LogTable:
     """Applies corrections and templates, and removes ignored rows and values that mean "absent"."""
     if layout.corrections:
-        table = keep_rows(table, _corrections_of(layout).apply(table), rejects, IGNORED)
+        table = keep_rows(
+            table, parse_corrections(layout.corrections).apply(table), rejects, IGNORED
+        )
     for column, templates in layout.templates.items():
         add_templates(table, column, templates)
     if layout.absent:
