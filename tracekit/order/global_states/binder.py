@@ -67,17 +67,13 @@ class Binder:
                 return self._bind(expression.parts[0], not negated)
             parts = tuple(self._bind(part, negated) for part in expression.parts)
             return _combine(parts, every=(expression.operator == "and") != negated)
-        if isinstance(expression.left, Count):
+        if isinstance(expression.left, Count | Total):
             assert isinstance(expression.right, Literal) and isinstance(
                 expression.right.value, int
             ), "as parsed"
             operator = NEGATED[expression.operator] if negated else expression.operator
-            return Number(self._bind_count(expression.left), operator, expression.right.value)
-        if isinstance(expression.left, Total):
-            assert isinstance(expression.right, Literal) and isinstance(
-                expression.right.value, int
-            ), "as parsed"
-            operator = NEGATED[expression.operator] if negated else expression.operator
+            if isinstance(expression.left, Count):
+                return Number(self._bind_count(expression.left), operator, expression.right.value)
             levels, reason = self.total(expression.left)
             return Sum(levels, operator, expression.right.value - expression.left.constant, reason)
 

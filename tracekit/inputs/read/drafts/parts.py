@@ -166,7 +166,6 @@ class Parts:
     def __init__(self, log: LogColumns, layout: Sequence[str], about: Collection[str]) -> None:
         self.log = log
         self.layout = layout
-        self.about = about
         self.wanted = subjects_about(about)
         has_locks = True
         if log.is_table and EXPECTS_STORE in about:
