@@ -141,12 +141,16 @@ def _models() -> list[dict[str, Any]]:
     ]
 
 
+def _samples() -> list[dict[str, Any]]:
+    return samples()
+
+
 _LISTS = {
     "checks": _checks,
     "formats": _formats,
     "protocols": _protocols,
     "models": _models,
-    "samples": samples,
+    "samples": _samples,
 }
 _NEXT = {
     "checks": "next: tracekit explain NAME",

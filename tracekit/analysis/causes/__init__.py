@@ -41,6 +41,8 @@ from tracekit.results import PER, CheckResult, Violation, WitnessEvent
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.span import SPAN_ID
+lazy from tracekit.analysis.causes.drawn import draw_run
+lazy from tracekit.analysis.causes.same_id import with_other_lines
 
 FAMILIES = ("consistency.", "session.")
 """The checks that judge only what clients saw. The others name the servers' events anyway."""
@@ -103,8 +105,6 @@ def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...
         for check in checks
     )
     if any(PER in one.facts for one in violations):
-        from tracekit.analysis.causes.same_id import with_other_lines
-
         return tuple(with_other_lines(check, trace) for check in checks)
     return checks
 
@@ -116,12 +116,8 @@ def with_server_events(execution: Execution, checks: Iterable[CheckResult]) -> E
 
     Do not run checks on it.
     """
-    from tracekit.inputs.lines.files import LogFiles
-
     required_first = sorted(checks, key=lambda check: not check.required)
     violations = [one for check in required_first for one in check.violations]
     if not violations and not LogFiles(execution.trace).with_other_lines():
         return execution  # There is nothing to add, so the search need not be imported.
-    from tracekit.analysis.causes.drawn import draw_run
-
     return draw_run(execution, violations)

@@ -12,6 +12,8 @@ import click
 
 from tracekit.base.usercode import names_file
 from tracekit.cli.main import Commands
+lazy from tracekit.cli.record._workload import command_for
+lazy from tracekit.record.user import load
 
 SYSTEMS = "tracekit.record.systems"
 
@@ -34,8 +36,6 @@ class Recorders(Commands):
         )
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        from tracekit.cli.record._workload import command_for
-
         if cmd_name in _systems():
             return command_for(importlib.import_module(f"{SYSTEMS}.{cmd_name}").SYSTEM)
         return super().get_command(ctx, cmd_name)
@@ -43,9 +43,6 @@ class Recorders(Commands):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        from tracekit.cli.record._workload import command_for
-        from tracekit.record.user import load
-
         if not names_file(args[0]):
             return super().resolve_command(ctx, args)
         completing = ctx.resilient_parsing  # pressing Tab must not run the file

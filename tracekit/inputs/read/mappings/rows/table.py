@@ -95,9 +95,8 @@ def add_templates(table: LogTable, path: str, templates: Sequence[Template]) -> 
 def select_rows(table: LogTable, layout: Layout, file: Path, rejects: Rejects) -> LogTable:
     """Applies corrections and templates, and removes ignored rows and values that mean "absent"."""
     if layout.corrections:
-        table = keep_rows(
-            table, parse_corrections(layout.corrections).apply(table), rejects, IGNORED
-        )
+        corrections = parse_corrections(layout.corrections)
+        table = keep_rows(table, corrections.apply(table), rejects, IGNORED)
     for column, templates in layout.templates.items():
         add_templates(table, column, templates)
     if layout.absent:
