@@ -25,7 +25,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 from tracekit.analysis import whole
 from tracekit.analysis.parts.engines import Progress
@@ -53,17 +53,11 @@ from tracekit.registry import has_plugins
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import has_other_lines
 from tracekit.trace.trace import Trace
-lazy from tracekit.analysis.causes import explain, quote
-lazy from tracekit.analysis.ids.check import check_with_ids
-lazy from tracekit.analysis.ids.reading import read_with_ids
 
-# A small run does not pay for this import.
-lazy from tracekit.analysis.parts.large_input import LargeInput, large_input
-lazy from tracekit.analysis.parts.undecided_prose import starts_undecided, stays_undecided
-lazy from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_or_raise
-lazy from tracekit.analysis.summary.model import TROUBLE, LogSummary
-lazy from tracekit.analysis.summary.unread import add_lines, is_shown_as_table, summarize_files
-lazy from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
+if TYPE_CHECKING:
+    from tracekit.analysis.parts.large_input import LargeInput
+    from tracekit.analysis.summary.model import LogSummary
+    from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
 
 HORIZON = 5000
 """By default, a window can hand on this many recent events to the next, whether they are known to
@@ -184,6 +178,8 @@ class Analyst:
         result = self.judge(trace, settings, options, progress)
         if not self.unused_templates:
             return result
+        from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_or_raise
+
         try:
             return weigh_or_raise(result, self.unused_templates, declares_all(trace))
         except TracekitError as error:
@@ -239,6 +235,9 @@ class Analyst:
         """
         if error.code not in NOT_UNDERSTOOD:
             return
+        from tracekit.analysis.summary.model import TROUBLE
+        from tracekit.analysis.summary.unread import add_lines, is_shown_as_table, summarize_files
+
         files = self._files.paths
         names = files if only is None else only
         logs = [files[name] for name in names if name in files]
@@ -257,6 +256,9 @@ class Analyst:
     def _start_large(self) -> LargeInput:
         """Returns `large`. The first call makes its scratch folder and starts its workers."""
         if self.large is None:
+            # A small run does not pay for this import.
+            from tracekit.analysis.parts.large_input import large_input
+
             resources = self.resources
             large = large_input(
                 engine=resources.engine,
@@ -294,6 +296,8 @@ class Analyst:
 
     def _read_with_ids(self, files: Files, config: Config, read: Reader) -> Inputs:
         """Reads the files for rules about each order, job or other id."""
+        from tracekit.analysis.ids.reading import read_with_ids
+
         read_whole = partial(read_runs, read=read, allows_unused=True)
         read_any_size = partial(self._read_runs, read=read)
         return read_with_ids(files, config, self._free_memory, read_whole, read_any_size)
@@ -312,6 +316,8 @@ class Analyst:
         estimate = file_bytes(log, self._free_memory)
         if estimate.loaded < LARGE_PROSE or not self._fits([estimate]):
             return None
+        from tracekit.analysis.parts.undecided_prose import starts_undecided, stays_undecided
+
         frugal = Analyst(Resources(PROSE_MEMORY), self.progress)
         with suppress(TracekitError, MemoryError), frugal:
             if not starts_undecided(log):
@@ -336,6 +342,8 @@ def _add_log_lines(result: RunResult, trace: Trace) -> RunResult:
 
     It does not look for causes as `check_whole` does, because no part has all that a cause needs.
     """
+    from tracekit.analysis.causes import quote
+
     if result.verdict is Verdict.UNKNOWN and has_other_lines(trace.accounts):
         result = with_summary(result, trace)
     return replace(result, checks=quote(result.checks, trace))
@@ -346,6 +354,8 @@ def check_whole(
 ) -> RunResult:
     """Checks a run as a whole. The result keeps the execution. See `whole.analyze` for `brief`."""
     if settings.per or settings.rule:
+        from tracekit.analysis.ids.check import check_with_ids
+
         return check_with_ids(
             execution, settings, progress, partial(check_whole, progress=progress)
         )
@@ -359,5 +369,7 @@ def check_whole(
         brief=brief,
     )
     if not brief and any(check.violations or check.suspected for check in result.checks):
+        from tracekit.analysis.causes import explain
+
         result = replace(result, checks=explain(result.checks, execution))
     return replace(result, execution=execution)

@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import field
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from tracekit.base.arrays import Rows
 from tracekit.base.immutable import immutable_value
 from tracekit.trace.trace import Trace
-lazy from tracekit.trace.files.kinds import FileKind
+
+if TYPE_CHECKING:
+    from tracekit.trace.files.kinds import FileKind
 
 
 @immutable_value

@@ -6,10 +6,12 @@ Workers exchange scratch files, so an engine needs no shuffle of its own.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from tracekit.base.immutable import immutable
-lazy from tracekit.analysis.parts.scratch import Scratch
+
+if TYPE_CHECKING:
+    from tracekit.analysis.parts.scratch import Scratch
 
 Progress = Callable[[str, int, int], None]
 """Is told what is being done, how many of its steps are done, and their total."""

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import cached_property
+from typing import TYPE_CHECKING
 
 import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
-lazy from tracekit.inputs.lines.gravity import rate_lines
-lazy from tracekit.inputs.lines.table import LineTable
-lazy from tracekit.inputs.parse.values import Values
+
+if TYPE_CHECKING:
+    from tracekit.inputs.lines.table import LineTable
+    from tracekit.inputs.parse.values import Values
 
 SLICES = 100
 """A wait is cut into this many slices of time. What repeats within one is a burst, not a round."""
@@ -82,6 +84,9 @@ class Stretch:
 
     def rate(self, positions: Sequence[int]) -> list[int]:
         """Returns the `Gravity` of some lines."""
+        from tracekit.inputs.lines.gravity import rate_lines
+        from tracekit.inputs.lines.table import LineTable
+
         if not positions:
             return []
         at = np.array(positions)
