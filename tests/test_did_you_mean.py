@@ -47,6 +47,12 @@ def test_a_field_like_no_other_lists_the_known_ones():
         Description((parse_line("{process} leads {term} => leader raft.banana=1"),)).validate()
 
 
+def test_a_verb_that_lacks_a_field_suggests_its_longer_form_that_fits():
+    with pytest.raises(TracekitError) as raised:
+        Description((parse_line("{process} commits {txn} => commit"),)).validate()
+    assert raised.value.near == ("committed",)
+
+
 def test_only_related_options_are_suggested(tmp_path):
     assert "--budget" not in run_here(["analyze", "--debug"], tmp_path).stderr
     assert "Did you mean '--report'?" in run_here(["analyze", "--reprot"], tmp_path).stderr

@@ -181,3 +181,18 @@ def test_calls_with_starts_are_not_told_to_log_starts(tmp_path):
 
 def test_the_order_of_lines_decides_what_times_could_not(analyze):
     assert analyze(case_named("asks-for-times-that-are-there"), "--order", "lines")[0] == 0
+
+
+def test_the_order_of_lines_is_neither_offered_nor_trusted_across_converted_logs(tmp_path):
+    for name in ("a", "b"):
+        lines = f"10:00:01 {name} acquired db\n10:00:01 {name} released db\n"
+        (tmp_path / f"{name}.log").write_text(lines)
+    logs = ["a.log", "b.log", "--line", "{process} acquired {lock} => grant"]
+    logs += ["--line", "{process} released {lock} => release"]
+    run_here(["convert", *logs, "-o", "run.parquet"], tmp_path)
+    for inputs in (logs, ["run.parquet"]):
+        done = run_here(["analyze", *inputs, "--order", "lines"], tmp_path)
+        assert done.returncode == 3
+        assert paragraphs(done.stdout, "try:") == [
+            "log times from one clock that are fine enough to order the two"
+        ]

@@ -393,7 +393,8 @@ def _undeclared(
     """
     claims = execution.trace.run.claims or ()
     wishes = request.patterns or {
-        claim: {name for name in check_names() if names_check(claim, name)} for claim in claims
+        claim: frozenset(name for name in check_names() if names_check(claim, name))
+        for claim in claims
     }
     for wish, names in wishes.items():
         results = [ran[name] for name in sorted(names) if name in ran and ran[name].required]

@@ -131,6 +131,7 @@ class Key(StrEnum):
     NEW_IDS = "new-ids"
 
     # Why a check is undecided, or was not run
+    FILTERED = "filtered"
     LOST_LINES = "lost-lines"
     MISREAD = "misread"
     NO_TIMES = "no-times"
@@ -139,6 +140,7 @@ class Key(StrEnum):
     SUSPECTED = "suspected"
     TO_DESCRIBE = "to-describe"
     UNORDERED = "unordered"
+    UNTIMED = "untimed"
 
     # Notes on an input
     LOGS_LEFT_OUT = "logs-left-out"

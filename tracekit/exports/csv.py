@@ -27,7 +27,6 @@ from tracekit.trace.schema import Type
 from tracekit.trace.trace import CSV_ESCAPED, Trace, csv_metadata_columns, metadata_of
 from tracekit.vocabulary import domain_fields
 
-LISTS = pa.list_(pa.string())
 MAX_CELL = 131_000
 """Python's `csv` refuses a cell of over 131,072 characters, so longer metadata takes several."""
 

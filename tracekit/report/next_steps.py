@@ -13,9 +13,11 @@ from tracekit.analysis.verdicts.doubts import fork_of
 from tracekit.base.statements import Key, Statement, Why, code_of, facts_of, key_of, plain_of
 from tracekit.report.forks import offer_readings
 from tracekit.results import CheckResult
+from tracekit.trace.provenance.accounts import Account, original_accounts
 
 EXPLAIN = "tracekit explain "
 LOG_IDS = "log the messages between the processes, with an id at both ends"
+BY_LINES = "; or, if the lines are in the order of the events, add --order lines"
 CALLS = "the start and the end of every call, with its arguments and its result"
 TO_LOG = {
     "atomic-commit": "every participant's vote and decision, with the transaction",
@@ -41,10 +43,12 @@ TO_LOG = {
 }
 """By check or family, what a complete recording has. It helps only if events are missing."""
 STEPS: Mapping[str, str] = {
+    Key.FILTERED: "analyze the table before it is filtered",
     Key.LOST_LINES: "record the run again, with a logger that drops no lines",
     Key.NOT_DECLARED_COMPLETE: "--complete, if the files contain every event of the run",
     Key.NO_TIMES: "log the time of each event, from one clock",
-    Key.UNORDERED: f"{LOG_IDS}; or, if the lines are in the order of the events, add --order lines",
+    Key.UNORDERED: LOG_IDS + "{by_lines}",
+    Key.UNTIMED: "log times from one clock that are fine enough to order the two{by_lines}",
     Why.FIELD_MISSING: "log what is missing ({page})",
     Why.AMBIGUOUS: "log more about those events ({page})",
     Why.NOTHING_EXAMINED: "record a run that gives this check something to judge ({page})",
@@ -64,10 +68,10 @@ STEPS: Mapping[str, str] = {
 """By key or code. For missing events, see `TO_LOG`."""
 
 
-def next_steps(checks: Sequence[CheckResult], has_templates: bool = False) -> list[str]:
+def next_steps(checks: Sequence[CheckResult], accounts: Sequence[Account] = ()) -> list[str]:
     """Returns what to try for some related checks.
 
-    has_templates: whether ``--line`` options read the log.
+    accounts: how the input was read.
     """
     steps = _merge_steps(check.tried for check in checks)
     reasons = [reason for check in checks for reason in check.reasons]
@@ -80,7 +84,7 @@ def next_steps(checks: Sequence[CheckResult], has_templates: bool = False) -> li
 
     steps = list(dict.fromkeys([*own_steps(reasons), *map(plain_of, steps)]))
     actions = [step for step in steps if not step.startswith(EXPLAIN)]
-    return actions or [_usual_step(checks[0], has_templates)]
+    return actions or [_usual_step(checks[0], accounts)]
 
 
 def own_steps(reasons: Iterable[str]) -> list[str]:
@@ -88,13 +92,14 @@ def own_steps(reasons: Iterable[str]) -> list[str]:
     return [step for reason in reasons if (step := facts_of(reason).get("step"))]
 
 
-def _usual_step(check: CheckResult, has_templates: bool) -> str:
+def _usual_step(check: CheckResult, accounts: Sequence[Account]) -> str:
     reason = next(iter(check.reasons), Statement(Why.NOTHING_EXAMINED, ""))
-    if code_of(reason) == Why.FIELD_MISSING and has_templates:
+    if code_of(reason) == Why.FIELD_MISSING and any(one.templates for one in accounts):
         return "log the missing field; if your lines have it, mark it in a --line template"
     page = f"{EXPLAIN}{check.check} says what it needs"
     if step := STEPS.get(key_of(reason)) or STEPS.get(code_of(reason)):
-        return step.format(page=page)
+        is_one_log = len(original_accounts(accounts)) == 1
+        return step.format(page=page, by_lines=BY_LINES if is_one_log else "")
     what = TO_LOG.get(check.check) or TO_LOG.get(check.check.partition(".")[0])
     return f"log {what}" if what else f"log the missing events ({page})"
 

@@ -33,7 +33,7 @@ def unknown_blocks(
     """
     blocks = []
     for group in _group_related(checks):
-        steps = next_steps(group, _has_templates(result))
+        steps = next_steps(group, result.trace.accounts)
         if verbose:
             steps += [step for check in group for step in check.tried if step.startswith(EXPLAIN)]
             reasons = _list_reasons(group, group, width, names_all=True)
@@ -51,11 +51,7 @@ def unknown_blocks(
 def steps_for_all(checks: Sequence[CheckResult], result: RunResult) -> list[str]:
     """The steps that `unknown_blocks` spreads over its blocks."""
     groups = _group_related(checks)
-    return [step for group in groups for step in next_steps(group, _has_templates(result))]
-
-
-def _has_templates(result: RunResult) -> bool:
-    return any(account.templates for account in result.trace.accounts)
+    return [step for group in groups for step in next_steps(group, result.trace.accounts)]
 
 
 def _group_related(checks: Sequence[CheckResult]) -> list[list[CheckResult]]:

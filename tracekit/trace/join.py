@@ -17,7 +17,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import concat, unique
-from tracekit.base.statements import Assumed, Key, Statement, has_key, without_key
+from tracekit.base.statements import Assumed, Key, Statement, has_key, without_key, worded
 from tracekit.errors import TracekitError
 from tracekit.trace.building.vectors import VECTORS, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
@@ -29,6 +29,11 @@ from tracekit.trace.run import DECLARED, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
 from tracekit.trace.values.long_integers import keep_digits
+
+NO_ORDER_ACROSS_LOGS = worded(
+    "each log numbers its own events, so `index` does not order events across logs",
+    "the order of lines or their numbers counts only within each log",
+)
 
 
 def as_log(trace: Trace) -> Trace:
@@ -264,8 +269,7 @@ def _refuse_spans(traces: Sequence[Trace]) -> None:
 def _without_own_index(traces: Sequence[Trace]) -> list[Trace]:
     if sum("index" in trace for trace in traces) < 2:
         return list(traces)
-    note = "each log numbers its own events, so `index` does not order events across logs"
-    return [_without_index(trace, note) for trace in traces]
+    return [_without_index(trace, NO_ORDER_ACROSS_LOGS) for trace in traces]
 
 
 def _disambiguate_sources(traces: Sequence[Trace]) -> list[Trace]:

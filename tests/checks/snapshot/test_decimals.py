@@ -11,14 +11,7 @@ import pytest
 
 import tracekit
 from tests.analysis.parts.compare import in_parts
-from tests.inputs.read.descriptions.support import (
-    HOLDS,
-    UNKNOWN,
-    VIOLATED,
-    analyze,
-    command,
-    write,
-)
+from tests.inputs.read.descriptions.support import HOLDS, UNKNOWN, VIOLATED, analyze, command, write
 from tracekit.trace.columns import Column
 from tracekit.trace.values.fixed_point import AMOUNTS
 

@@ -20,13 +20,7 @@ from tracekit.analysis.parts.large_run import (
 )
 from tracekit.analysis.parts.linking import Meanings, find_meanings, has_changed, link_chunk
 from tracekit.analysis.parts.ordering import EARLIEST, best_clock, moments, must_wait, readings
-from tracekit.analysis.parts.rows import (
-    compacted,
-    conform,
-    stack,
-    where,
-    without_columns,
-)
+from tracekit.analysis.parts.rows import compacted, conform, stack, where, without_columns
 from tracekit.analysis.parts.stats import ChunkStats, largest
 from tracekit.analysis.parts.traffic import without_send
 from tracekit.base.arrays import Bool, Int64, order_by

@@ -38,13 +38,7 @@ from tracekit.analysis.follow.logs import (
     with_servers_joined,
     with_unknown_calls,
 )
-from tracekit.analysis.follow.state import (
-    CollectedChecks,
-    Event,
-    RunState,
-    Waiting,
-    WindowedChecks,
-)
+from tracekit.analysis.follow.state import CollectedChecks, Event, RunState, Waiting, WindowedChecks
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.estimate import analysis_bytes
 from tracekit.analysis.parts.judging import Job, judge

@@ -47,13 +47,7 @@ from tracekit.inputs.find.paths import Files, existing
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.find.table_parts import with_missing_parts
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.choice import (
-    NATIVE,
-    ByDraft,
-    ByMapping,
-    Choice,
-    WithMapping,
-)
+from tracekit.inputs.recognize.choice import NATIVE, ByDraft, ByMapping, Choice, WithMapping
 from tracekit.inputs.recognize.detection import is_trace
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.one_file import Reader

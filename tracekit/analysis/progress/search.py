@@ -19,10 +19,7 @@ from tracekit.analysis.progress.endings import (
 from tracekit.analysis.progress.faults import find_shutdown
 from tracekit.analysis.progress.lines.logs import Logs, is_of_real_servers
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
-from tracekit.analysis.progress.loops import (
-    find_blocking_loops,
-    find_final_loops,
-)
+from tracekit.analysis.progress.loops import find_blocking_loops, find_final_loops
 from tracekit.analysis.progress.obstacles import (
     ERROR_LOOP,
     OF_SERVICE,

@@ -5,11 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from tracekit.analysis.verdicts.doubts import (
-    DECIDED,
-    Judge,
-    examined_nothing,
-)
+from tracekit.analysis.verdicts.doubts import DECIDED, Judge, examined_nothing
 from tracekit.base.statements import Why, facts_of, has_code
 from tracekit.checks.rules.gaps import Gaps
 from tracekit.execution import Execution
@@ -98,6 +94,5 @@ def _shows_losses(execution: Execution) -> bool:
     is_drafted_in_part = any(
         account.reader == DRAFTED and account.not_understood for account in accounts
     )
-    return is_drafted_in_part or any(
-        shape.fields for account in accounts for shape in account.shapes
-    )
+    has_unread = any(shape.fields for account in accounts for shape in account.shapes)
+    return is_drafted_in_part or has_unread or execution.trace.set_aside.losses.count > 0

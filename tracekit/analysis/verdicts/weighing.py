@@ -344,9 +344,8 @@ def _open_questions(
                 yield Doubt(result, Statement(Why.NOT_SETTLED, question), (step,))
                 continue
             sentence = question if result.required else "the mapping has an open question"
-            yield Doubt(
-                result, Statement(Why.OPEN_QUESTION, sentence, plain=plain_of(sentence)), steps
-            )
+            reason = Statement(Why.OPEN_QUESTION, sentence, plain=plain_of(sentence))
+            yield Doubt(result, reason, steps)
 
 
 def _is_drafted_table(trace: Trace) -> bool:

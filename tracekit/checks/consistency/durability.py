@@ -152,11 +152,11 @@ def _final_reads(subhistories: Subhistories, budget: Budget) -> tuple[list[Broke
         tried.append(GIVE_SKEW)
 
     which = "those that are marked final" if is_marked else "those after the settling time"
-    reads = "reads marked final" if is_marked else "reads after the settling time"
+    judged = "reads marked final" if is_marked else "reads after the settling time"
     if trusts_last_read and not execution.derive(find_final).any():
         which = "the read that started last"
-        reads = "the last read"
-    plain = f"only {reads} must see every write"
+        judged = "the last read"
+    plain = f"only {judged} must see every write"
     return broken, CheckResult(
         examined={"final reads": compared} if compared else {},
         reasons=tuple(reasons),

@@ -53,7 +53,7 @@ WHY = (
     Statement(
         Why.ORDER_UNKNOWN,
         "neither messages nor a clock order it relative to {event}",
-        key=Key.UNORDERED,
+        key=Key.UNTIMED,
     ),
     Statement(
         Why.AMBIGUOUS,

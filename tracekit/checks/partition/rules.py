@@ -426,7 +426,7 @@ def ownership(p: Partitions) -> Finding:
         Why.ORDER_UNKNOWN,
         "its consumer had given up the partition, but it is not known whether another owned it by "
         "then",
-        key=Key.UNORDERED,
+        key=Key.UNTIMED,
     )
     order = assume_order("order between consumers", time.text)
     rests_on = (order,) if len(deliveries) else ()

@@ -51,7 +51,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.trace.building.vectors import own_components
 from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.trace import SkipKind, Trace, has_several_logs
+from tracekit.trace.trace import FILTERED, SkipKind, Trace, has_several_logs
 
 ANY_PROCESS = -1
 """In place of a process code: the event could be at any process."""
@@ -259,7 +259,8 @@ class Gaps:
         They could belong to any process, so they count as a gap in all of them.
         """
         sentence = self.trace.set_aside.describe_losses()
-        return _missing(sentence, key=Key.LOST_LINES) if sentence else None
+        key = Key.FILTERED if FILTERED in self.trace.set_aside.counts else Key.LOST_LINES
+        return _missing(sentence, key=key) if sentence else None
 
     def in_seq(self, processes: NDArray[np.integer[Any]] | None = None) -> Statement | None:
         """Describes the gaps in `seq` of the processes with these codes, or of all processes."""

@@ -17,12 +17,7 @@ from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.corrected_clocks import correct_clocks
 from tracekit.checks.consistency.findings import Findings
 from tracekit.checks.consistency.history import history_of
-from tracekit.checks.consistency.linearizability import (
-    methods,
-    readings,
-    registers,
-    skewed,
-)
+from tracekit.checks.consistency.linearizability import methods, readings, registers, skewed
 from tracekit.checks.consistency.linearizability.check import find_unclear
 from tracekit.checks.consistency.linearizability.picture import place_points
 from tracekit.checks.consistency.linearizability.search import exhaustive

@@ -48,7 +48,7 @@ ASSERTING = {"fail": "asserts", "nil": "any", "revision": "asserts"}
 """The non-default value of each option."""
 
 
-OBJECTS = {
+ACTED_ON = {
     "kv": "a key-value store",
     "register": "one register",
     "cas-register": "one register",
@@ -98,8 +98,8 @@ class Choice:
         model = ", ".join([name, *self._options()])
         plain = f"the model is {model}"
         if self.origin is Chosen.INFERRED:
-            if model in OBJECTS:
-                plain = f"the calls act on {OBJECTS[model]}"
+            if model in ACTED_ON:
+                plain = f"the calls act on {ACTED_ON[model]}"
             plain += " (see --model)"
             return Guess(
                 Assumed.MODEL,

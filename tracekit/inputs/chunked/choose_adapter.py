@@ -31,9 +31,7 @@ from tracekit.inputs.recognize.choice import (
     with_file_names,
 )
 from tracekit.inputs.recognize.choose_reader import choose_reader, validate_choice
-from tracekit.inputs.whole.one_file import (
-    read_with_best_choice,
-)
+from tracekit.inputs.whole.one_file import read_with_best_choice
 from tracekit.order.precedence.reordering import OLDEST_FIRST
 from tracekit.trace.parquet import MAGIC
 

@@ -61,7 +61,7 @@ from tracekit.order.precedence.reordering import (
 )
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
-from tracekit.trace.join import has_line_order, without_line_order
+from tracekit.trace.join import NO_ORDER_ACROSS_LOGS, has_line_order, without_line_order
 from tracekit.trace.provenance.guesses import (
     IS_WRONG,
     READ_WHOLE,
@@ -74,7 +74,7 @@ from tracekit.trace.provenance.guesses import (
 )
 from tracekit.trace.run import DECLARED, UNORDERED
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import WEIGHT, Trace
+from tracekit.trace.trace import WEIGHT, Trace, is_converted
 
 PHYSICAL_CLOCKS = ("true_time_ns", "time_ns")
 CLOCKS = ("index", *PHYSICAL_CLOCKS)
@@ -532,9 +532,17 @@ def _declare(trace: Trace, option: str) -> Trace:
     if WEIGHT in trace:  # A sample's columns must stay those of its chunks.
         doubt = _doubt_pieces(f"{option} needs the whole log", READ_WHOLE)
         return trace if _is_in_effect(trace, option) else with_statement(trace, doubt)
+    if option == BY_LINES and _is_pasted_by_converting(trace):
+        return with_statement(trace, NO_ORDER_ACROSS_LOGS)
     if option == BY_LINES:
         return by_lines(trace, "declared", is_declared=True)
     return trace if _is_in_effect(trace, option) else without_index(trace)
+
+
+def _is_pasted_by_converting(trace: Trace) -> bool:
+    """Whether the rows come from several logs. Their order is then the converter's, and no log's."""
+    source = trace.get("source")
+    return is_converted(trace) and source is not None and len(unique(source.array)) > 1
 
 
 def _is_in_effect(trace: Trace, option: str) -> bool:

@@ -15,13 +15,7 @@ from typing import Any, NamedTuple
 
 from tracekit.base import shell
 from tracekit.base.words import count
-from tracekit.report.ci.groups import (
-    STALLS,
-    Observation,
-    RunGroup,
-    count_statuses,
-    name_runs,
-)
+from tracekit.report.ci.groups import STALLS, Observation, RunGroup, count_statuses, name_runs
 from tracekit.report.ci.log import FEW_RUNS
 from tracekit.report.ci.observations import group_by_lines
 from tracekit.report.ci.outcome import CheckedRun, Status, list_statuses, name_status

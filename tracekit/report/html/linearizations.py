@@ -16,15 +16,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import (
-    Bool,
-    Int64,
-    concat,
-    inverse_permutation,
-    isin,
-    order_by,
-    unique,
-)
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, isin, order_by, unique
 from tracekit.base.words import shorten_apart
 from tracekit.checks.consistency.linearizability.containers import distinct
 from tracekit.checks.consistency.linearizability.registers import written_once

@@ -9,14 +9,7 @@ import pytest
 from hypothesis import given
 
 import tracekit
-from tests.checks.consistency.causal.judging import (
-    CC,
-    CCV,
-    CM,
-    FIGURE_2,
-    check_witness,
-    judge,
-)
+from tests.checks.consistency.causal.judging import CC, CCV, CM, FIGURE_2, check_witness, judge
 from tests.checks.consistency.programs import program, programs, rows_of, trace_of
 from tests.oracle.causal import Op, Program, is_cc, is_ccv, is_cm
 from tests.support.strategies import examples

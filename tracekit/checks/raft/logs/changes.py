@@ -8,10 +8,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin
 from tracekit.checks.raft.logs.entry_terms import Writes, has_unclear_repeats, with_terms
 from tracekit.checks.raft.logs.recording import MAX_INDEX, Recording, cap
 from tracekit.checks.raft.state import ServerStates
-from tracekit.kernels.replication.raft import (
-    ANY,
-    IN_SNAPSHOT,
-)
+from tracekit.kernels.replication.raft import ANY, IN_SNAPSHOT
 from tracekit.trace.columns import Column, ListColumn
 
 

@@ -34,11 +34,7 @@ from tracekit.checks.raft.observed import PastOfSteps
 from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, Applied, Leaders
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.past import Past
-from tracekit.kernels.replication.raft import (
-    DEPTH,
-    DIGEST,
-    HEADS,
-)
+from tracekit.kernels.replication.raft import DEPTH, DIGEST, HEADS
 from tracekit.trace.schema import Kind
 
 

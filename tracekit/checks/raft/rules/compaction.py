@@ -8,10 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Assumed, Statement, Why
-from tracekit.checks.raft.rules.common import (
-    COMMIT,
-    raft_rule,
-)
+from tracekit.checks.raft.rules.common import COMMIT, raft_rule
 from tracekit.checks.raft.snapshots import (
     LastEntry,
     Snapshots,

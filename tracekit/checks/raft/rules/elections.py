@@ -11,12 +11,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.raft.hearsay import known_leaders
 from tracekit.checks.raft.observed import OBSERVED
-from tracekit.checks.raft.rules.common import (
-    ROLE,
-    TERM,
-    VOTE,
-    raft_rule,
-)
+from tracekit.checks.raft.rules.common import ROLE, TERM, VOTE, raft_rule
 from tracekit.checks.raft.shown_votes import VOTES_ARRIVED, records_vote_messages, voted_by_states
 from tracekit.checks.raft.state import Leaders
 from tracekit.checks.raft.view import Raft

@@ -9,13 +9,7 @@ import numpy as np
 from tracekit.base.arrays import union
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.members import Configuration, ConfigurationEntries
-from tracekit.checks.raft.rules.common import (
-    COMMIT,
-    ENTRIES,
-    MEMBERS_CHANGE,
-    ROLE,
-    raft_rule,
-)
+from tracekit.checks.raft.rules.common import COMMIT, ENTRIES, MEMBERS_CHANGE, ROLE, raft_rule
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.answers import NO, YES, answer, equal, unless
 from tracekit.checks.rules.facts import Facts

@@ -80,7 +80,7 @@ def read_log_records(path: Path) -> LogRecords:
             times += [record.time for record in batch.records]
             sources += [_name_source(service, instance)] * len(flat)
 
-    note = ONLY_LOG_RECORDS
+    note: str = ONLY_LOG_RECORDS
     if repeated:
         note += f"; {count(repeated, 'record')} exported twice, counted once"
     return LogRecords(_sort_by_time(texts, times, sources), losses, note)

@@ -17,7 +17,7 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.history.intervals import READS
 from tracekit.inputs.read.language.arithmetic import RANGE_VERBS, is_range, is_sum
 from tracekit.inputs.read.language.line import REFERENCE, Clause, Line, invalid_line
-from tracekit.inputs.read.language.verbs import HEADER
+from tracekit.inputs.read.language.verbs import HEADER, short_verbs
 from tracekit.trace.schema import FIELD, Type
 from tracekit.vocabulary import find_field, find_vocabulary
 from tracekit.vocabulary.raft_verbs import ENTRY_TERM
@@ -56,8 +56,12 @@ OUTCOME_NAMES = {*RESULT_NAMES, *ERROR_NAMES, *STATUS_NAMES, "outcome", "rc", "s
 class MissingFieldError(TracekitError):
     """Error TK211 for a verb that lacks a field. Whoever knows the logs can list their columns."""
 
-    def __init__(self, summary: str, line: Line, field: str) -> None:
-        super().__init__("TK211", summary, at=line.at, help=how_to_give(field))
+    def __init__(self, summary: str, line: Line, field: str, verb: str) -> None:
+        # `commit` with a {txn} is a slip for `committed`, which adding an index would only hide.
+        marked = set(line.placeholders) - {"process"}
+        fitting = (name for name, other in short_verbs().items() if marked.issubset(other.fields))
+        near = [name for name in fitting if marked and name != verb and name.startswith(verb)]
+        super().__init__("TK211", summary, at=line.at, help=how_to_give(field), near=near)
         self.template = line.template
         self.field = field
 
@@ -321,7 +325,7 @@ class Description:
             for need in (*self.needs_of(line, clause), *self._needs_of_others(clause)):
                 if not is_met(need, self.fields_of(line, clause)):
                     summary = f"`{clause.name}` needs the field `{need.replace('|', '` or `')}`"
-                    raise MissingFieldError(summary, line, need.partition("|")[0])
+                    raise MissingFieldError(summary, line, need.partition("|")[0], clause.name)
 
     def _refuse_wrong_ranges(self, line: Line, clause: Clause) -> None:
         calculations = self.calculations_of(line, clause)

@@ -8,6 +8,7 @@ from tracekit.inputs.read.language.message_templates import MEANING
 
 FIELDS = {
     "f": "operation",
+    "op": "call's id",
     "kind": "kind of event",
     "name": "event's name",
     "message": "message id",

@@ -17,13 +17,7 @@ from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.events import (
-    INSTANT,
-    ORIGIN,
-    WHOLE,
-    mark_same_line,
-    select,
-)
+from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, mark_same_line, select
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, latest
 from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.blanks import WRITES

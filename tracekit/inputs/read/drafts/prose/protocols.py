@@ -31,11 +31,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from tracekit.inputs.read.drafts.guesses import (
-    LOCK_MODES,
-    ROLES,
-    any_of,
-)
+from tracekit.inputs.read.drafts.guesses import LOCK_MODES, ROLES, any_of
 from tracekit.inputs.read.drafts.prose.sentences import (
     ARROW,
     Reading,

@@ -22,6 +22,7 @@ from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.mappings.events.statements import transactions
 from tracekit.inputs.read.mappings.events.timing import as_values, doubt_serial_dates, numbers
 from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import KINDS
@@ -180,10 +181,16 @@ def _one_after_another(
         _compare_with_earlier(
             columns["process"], process[is_small], process[is_large], guesses.scope
         )
-    if sequential is False or not is_small.any():
-        return {}
-    if sequential is None:
+
+    # If a call ends at the time at which the next begins, only their process puts them in order.
+    is_tied = (overlap == 0) & (process == processes[:-1])
+    if sequential is False:
+        end[earlier[is_tied]] += 1
+        return {"end": as_values(end, columns["end"].present)}
+    if sequential is None and (is_small.any() or (is_tied.any() and _is_anonymous(guesses))):
         _guess_sequential(columns["process"], table, guesses)
+    if not is_small.any():
+        return {}
 
     earlier = earlier[is_small]
     later = later[is_small]
@@ -194,6 +201,12 @@ def _one_after_another(
     start[later] = end[earlier]
     start[copies] = start[originals]
     return {"start": as_values(start, columns["start"].present)}
+
+
+def _is_anonymous(guesses: Guesses) -> bool:
+    """Whether a draft has found no process, and takes the whole file for one."""
+    sources = (source for source in guesses.mapping.operation if source.target == "process")
+    return guesses.mapping.drafted and all(FILE in source.paths for source in sources)
 
 
 def _guess_sequential(processes: Values, table: LogTable, guesses: Guesses) -> None:
