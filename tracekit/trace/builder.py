@@ -13,12 +13,12 @@ import pyarrow as pa
 
 from tracekit.errors import TracekitError
 from tracekit.trace.building.assemble import assemble
-from tracekit.trace.building.cell_types import CONVERSION_ERRORS
 from tracekit.trace.building.steps import micro_operation
 from tracekit.trace.columns import AnyColumn, from_arrow, supported
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import SetAsides, Trace
+lazy from tracekit.trace.building.cell_types import CONVERSION_ERRORS
 
 ARROW_TYPES: dict[Type, pa.DataType | None] = {
     Type.TEXT: pa.string(),

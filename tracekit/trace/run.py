@@ -14,7 +14,7 @@ from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.base.statements import Statement, Why, facts_of
 from tracekit.errors import TracekitError
 from tracekit.trace.provenance.marks import DESCRIBED, PRINTED, Marks
-from tracekit.trace.provenance.stored_sentences import load_question
+lazy from tracekit.trace.provenance.stored_sentences import load_question
 
 SUBJECTS = "subjects"
 """The fact of an open question that concerns only the checks of some subjects."""

@@ -27,7 +27,7 @@ from itertools import pairwise
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.base.statements import Assumed, Key, Statement, Why
+from tracekit.base.statements import Assumed, Key, Statement, Why, plain_of
 from tracekit.checks.rules.answers import NO, YES, Answers, unless
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
@@ -172,7 +172,12 @@ class Past:
         if self.by_messages:
             return ()
         return (
-            Statement(Assumed.ORDER, "order: one recorder's total order (index)", **BY_INDEX.facts),
+            Statement(
+                Assumed.ORDER,
+                "order: one recorder's total order (index)",
+                key=Key.BY_INDEX,
+                plain=plain_of(BY_INDEX),
+            ),
         )
 
     @property

@@ -10,7 +10,7 @@ from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Key, Statement, facts_of, key_of, without_key
-from tracekit.trace.provenance.stored_sentences import load_note
+lazy from tracekit.trace.provenance.stored_sentences import load_note
 
 # The reader in the account of a log that was read with a draft, and of one that nothing could read.
 DRAFTED = "drafted"
