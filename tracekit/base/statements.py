@@ -134,13 +134,13 @@ class Key(StrEnum):
     FILTERED = "filtered"
     LOST_LINES = "lost-lines"
     MISREAD = "misread"
-    NO_TIMES = "no-times"
+    NEEDS_FINER_TIMES = "needs-finer-times"
+    NEEDS_MESSAGES = "needs-messages"
+    NEEDS_TIMES = "needs-times"
     NOT_DECLARED_COMPLETE = "not-declared-complete"
     NOT_READ_BACK = "not-read-back"
     SUSPECTED = "suspected"
     TO_DESCRIBE = "to-describe"
-    UNORDERED = "unordered"
-    UNTIMED = "untimed"
 
     # Notes on an input
     LOGS_LEFT_OUT = "logs-left-out"

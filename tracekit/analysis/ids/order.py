@@ -218,7 +218,7 @@ class Order:
         return Statement(
             Why.ORDER_UNKNOWN,
             f"no time was found at {self.journal.place(untimed[0])}",
-            key=Key.NO_TIMES,
+            key=Key.NEEDS_TIMES,
         )
 
     @cached_property

@@ -99,7 +99,7 @@ def _why_uncertain(execution: Execution, unreadable: Sequence[Statement]) -> Ite
     if ABANDONED in operations.problems:
         yield Statement(Why.AMBIGUOUS, "a response may belong to an earlier call of its client")
     if operations.real_time.is_unknown:
-        yield Statement(Why.ORDER_UNKNOWN, "the logs have no timestamps", key=Key.NO_TIMES)
+        yield Statement(Why.ORDER_UNKNOWN, "the logs have no timestamps", key=Key.NEEDS_TIMES)
     gaps = execution.derive(Gaps)
     with_gaps = execution.trace.process[gaps.rows_after_gap]
     clients = with_gaps[isin(with_gaps, operations.process)]

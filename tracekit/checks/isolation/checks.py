@@ -33,7 +33,7 @@ def without_real_time(execution: Execution) -> Statement | None:
     if real_time.skew_ns is not None:
         return None
     if real_time.is_unknown:
-        return Statement(Why.ORDER_UNKNOWN, real_time.description, key=Key.NO_TIMES)
+        return Statement(Why.ORDER_UNKNOWN, real_time.description, key=Key.NEEDS_TIMES)
     why = real_time.description if real_time.refuted else "the clients' clock skew has no bound"
     return Statement(Why.CLOCKS_DIFFER, why)
 

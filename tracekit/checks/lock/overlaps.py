@@ -53,7 +53,7 @@ WHY = (
     Statement(
         Why.ORDER_UNKNOWN,
         "neither messages nor a clock order it relative to {event}",
-        key=Key.UNTIMED,
+        key=Key.NEEDS_FINER_TIMES,
     ),
     Statement(
         Why.AMBIGUOUS,

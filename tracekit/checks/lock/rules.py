@@ -44,7 +44,7 @@ lock_rule = partial(rule, Locks)
 UNORDERED_GRANT = Statement(
     Why.ORDER_UNKNOWN,
     "neither messages nor a clock order it relative to the previous grant",
-    key=Key.UNTIMED,
+    key=Key.NEEDS_FINER_TIMES,
 )
 UNORDERED_EXPIRY = Statement(
     Why.OTHER_PART, "messages in other parts of the run may show that its lease had expired"

@@ -426,7 +426,7 @@ def ownership(p: Partitions) -> Finding:
         Why.ORDER_UNKNOWN,
         "its consumer had given up the partition, but it is not known whether another owned it by "
         "then",
-        key=Key.UNTIMED,
+        key=Key.NEEDS_FINER_TIMES,
     )
     order = assume_order("order between consumers", time.text)
     rests_on = (order,) if len(deliveries) else ()

@@ -196,7 +196,7 @@ def promise_monotonic(paxos: Paxos) -> Finding:
     why = Statement(
         Why.ORDER_UNKNOWN,
         "it is not recorded whether it was accepted before the promise",
-        key=Key.UNORDERED,
+        key=Key.NEEDS_MESSAGES,
     )
     return Finding(
         examined=len(steps) - len(undecided),

@@ -117,14 +117,14 @@ class Past:
                 Why.ORDER_UNKNOWN,
                 f"{request} is not recorded, nor is a total order (index)",
                 plain=f"no {request} messages show the order of events on different processes",
-                key=Key.UNORDERED,
+                key=Key.NEEDS_MESSAGES,
             )
         elif not self.whole and not any_matched:
             self.why_no_order = Statement(
                 Why.ORDER_UNKNOWN,
                 "no message could be matched (message), and no total order (index) is recorded",
                 plain="no messages show the order of events on different processes",
-                key=Key.UNORDERED,
+                key=Key.NEEDS_MESSAGES,
             )
 
     def _only_from_cut_ends(self, unclear: Int64) -> Int64:

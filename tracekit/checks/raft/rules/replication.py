@@ -501,7 +501,7 @@ def _judge_described_commits(raft: Raft) -> Finding:
     described = raft.described
     if described.clock is None:
         why = Statement(
-            Why.ORDER_UNKNOWN, "the logs have no times that order their lines", key=Key.NO_TIMES
+            Why.ORDER_UNKNOWN, "the logs have no times that order their lines", key=Key.NEEDS_TIMES
         )
         return Finding(0, reasons=(why,))
     past = PastByValue(raft, described.clock)
