@@ -169,4 +169,7 @@ def _subject_of(reason: str) -> str:
 def _merge_subjects(stem: str, wordings: Sequence[str]) -> str:
     """``3 rows were skipped, which may belong to raft or smr``, from one such reason for each."""
     subjects = list(dict.fromkeys(map(_subject_of, wordings)))
-    return stem + listed(subjects, "or") if len(subjects) > 1 else wordings[0]
+    first = wordings[0]
+    if len(subjects) == 1 or not isinstance(first, Statement):
+        return first
+    return first.reworded(stem + listed(subjects, "or"))
