@@ -99,7 +99,7 @@ def check_commands() -> None:
     for sample in samples():
         code, output = run("analyze", sample["name"], "-v")
         assert code == sample["exit_code"], output
-        for line in re.findall(r"^RECORDED BY +tracekit (.*?)   \(says", output, re.MULTILINE):
+        for line in re.findall(r"^RECORDED BY +tracekit (.*?)   \(quoted", output, re.MULTILINE):
             code, output = run(*shlex.split(line))
             assert code == 0, f"{line}\n{output}"
             again, stored = (

@@ -450,7 +450,7 @@ class Pbft(Timeline):
         numbers = self.sequence[self.named(*VOTES) & (self.sequence >= 0)]
         offset = f"{numbers.min() - 1:+}" if len(numbers) and numbers.min() != 1 else ""
         return (
-            "If each replica logs one execution for every sequence number, "
+            "if each replica logs one execution for every sequence number, "
             f"add sequence={{#}}{offset} after that verb"
         )
 

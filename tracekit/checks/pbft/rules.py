@@ -153,8 +153,8 @@ def _agreement_by_turn(p: Pbft, executed: Messages) -> Finding:
     first, second = (
         f"{p.name(at)} executed {p.text_of(p.digest[at])} ({p.place(at)})" for at in pair.at
     )
-    sentence = f"{first} where {second}, but the lines have no {{sequence}}. {p.how_to_number}."
-    return Finding(0, reasons=(Statement(Why.AMBIGUOUS, sentence),))
+    sentence = f"{first} where {second}, but the lines have no {{sequence}}."
+    return Finding(0, reasons=(Statement(Why.AMBIGUOUS, sentence).with_step(p.how_to_number),))
 
 
 def _describe_different_requests(p: Pbft, executed: Messages) -> Violation:

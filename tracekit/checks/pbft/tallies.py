@@ -251,12 +251,12 @@ def judge_tally(p: Pbft, tally: Tally, describe: Callable[[int], Violation]) -> 
         doubt = "some messages may not be logged"
         if tally.is_guessed[case]:
             doubt = "the lines may not show every message with its {sequence} and {peer}"
-            if phase == "commit" and tally.steps.sequence[case] < 0:
-                doubt += f". {p.how_to_number}"
         elif p.trace.run.f is None and p.quorum > p.n // 2 + 1:
             doubt += f", or f may be less than {p.f} (set assume.f in tracekit.toml)"
         sentence = f"{describe(case).summary} But {doubt}."
         why = Statement(Why.EVENTS_MISSING, sentence, excusable=False)
+        if tally.is_guessed[case] and phase == "commit" and tally.steps.sequence[case] < 0:
+            why = why.with_step(p.how_to_number)
 
     unproven = int((tally.is_guessed & (tally.answers == YES)).sum())
     remark = f"to confirm quorums of {phase}s, mark {{sequence}} and {{peer}}" if unproven else ""

@@ -102,7 +102,8 @@ def test_only_the_certain_violation_is_shown_even_after_converting():
 def test_the_advice_states_each_reading(word):
     log = overwrite("OK", word, "red")
     step = (
-        r"try: --line (.*) if their outcome is unknown \(HOLDS\); --line (.*) if not \(VIOLATED\)"
+        r"try: --line (.*) if the outcome of such calls is unknown \(HOLDS\); "
+        r"--line (.*) if not \(VIOLATED\)"
     )
     offers = re.search(step, analyze(log, PUT, GET)[1]).groups()
     (unknown,), (confirmed,) = map(shlex.split, offers)

@@ -39,7 +39,7 @@ MISREAD = {
     "unsure.end": [
         "ts,op,value,took_ms",
         f"{iso(10)},put,1,5",
-        f"{iso(100)},get,2,90",
+        f"{iso(100)},get,2,80",
         f"{iso(150)},put,2,5",
     ],
     "unsure.lock.name": [
