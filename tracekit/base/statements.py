@@ -121,6 +121,7 @@ class Key(StrEnum):
     REPEATS = "repeats"
     SHARED_SERVERS = "shared-servers"
     SPELLING = "spelling"
+    TIED_CALLS = "tied-calls"
     UNDECLARED_SCHEMA = "undeclared-schema"
 
     # What a check assumes

@@ -1,7 +1,8 @@
 """Keeps a suspicion from turning into a violation when a drafted log is converted.
 
 Whether a draft has misread a violation's lines is decided on their text, which a converted file
-does not have. So it is decided before, and stored as an open question.
+does not have. So it is decided before, and stored as an open question. The same goes for whether a
+violation depends on the order of calls that have equal times.
 """
 
 from __future__ import annotations
@@ -9,27 +10,42 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
-from tracekit.analysis.verdicts.doubts import ONE_CHECK
+from tracekit.analysis.verdicts.doubts import ONE_CHECK, fork_of
 from tracekit.analysis.verdicts.draft_suspicions import drafts_of
 from tracekit.analysis.whole import analyze
-from tracekit.base.statements import Key, Why, code_of, key_of
+from tracekit.base.statements import Key, Why, code_of, key_of, without_key
 from tracekit.results import CheckResult
+from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import about_subjects
 from tracekit.trace.trace import LABEL, Trace
+
+ONE_CLIENT = (
+    "Some calls have equal times, and nothing shows that one client made them. "
+    "To resolve this, convert again with --line '* => process={COLUMN}'"
+)
 
 
 def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     """Returns the trace with a question for each misreading that may decide, and the questions."""
     drafts = drafts_of(trace)
-    if not any(one.layout.templates or one.layout.pattern or one.suspicions for one in drafts):
+    may_misread = any(
+        one.layout.templates or one.layout.pattern or one.suspicions for one in drafts
+    )
+    ties = {one.chosen for one in guesses_among(trace.inferred) if key_of(one) == Key.TIED_CALLS}
+    if not may_misread and not ties:
         return without_labels(trace), []
     result = analyze(trace)
     suspects: dict[str, set[str]] = {}
     for check in result.checks:
         for reason in check.reasons:
+            fork = fork_of(reason)
             if key_of(reason) == Key.MISREAD:
                 question = f"{reason} To resolve this, convert again with --line"
-                suspects.setdefault(question, set()).add(ONE_CHECK + check.check)
+            elif fork and fork.chosen in ties:
+                question = ONE_CLIENT
+            else:
+                continue
+            suspects.setdefault(question, set()).add(ONE_CHECK + check.check)
 
     # Other options may run other checks on the misread lines, so only plain violations are spared.
     has_plain = any(check.violations for check in result.checks)
@@ -39,7 +55,8 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     ]
     new = [question for question in questions if question not in trace.run.unsure]
     run = replace(trace.run, unsure=(*trace.run.unsure, *new))
-    return without_labels(replace(trace, run=run)), questions
+    inferred = without_key(trace.inferred, Key.TIED_CALLS)
+    return without_labels(replace(trace, run=run, inferred=inferred)), questions
 
 
 def without_labels(trace: Trace) -> Trace:

@@ -12,7 +12,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Key, Statement
 from tracekit.base.words import duration
 from tracekit.english.labels import CLIENT
 from tracekit.history.sessions import READS
@@ -25,6 +25,7 @@ from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
+from tracekit.trace.provenance.guesses import VIOLATION
 from tracekit.trace.schema import KINDS
 
 THREAD = re.compile(r"(?i)\[ *(?:main|[\w-]{0,40}thread[\w-]{0,40}) *\]")
@@ -188,7 +189,7 @@ def _one_after_another(
         end[earlier[is_tied]] += 1
         return {"end": as_values(end, columns["end"].present)}
     if sequential is None and (is_small.any() or (is_tied.any() and _is_anonymous(guesses))):
-        _guess_sequential(columns["process"], table, guesses)
+        _guess_sequential(columns["process"], table, guesses, only_ties=not is_small.any())
     if not is_small.any():
         return {}
 
@@ -209,7 +210,9 @@ def _is_anonymous(guesses: Guesses) -> bool:
     return guesses.mapping.drafted and all(FILE in source.paths for source in sources)
 
 
-def _guess_sequential(processes: Values, table: LogTable, guesses: Guesses) -> None:
+def _guess_sequential(
+    processes: Values, table: LogTable, guesses: Guesses, *, only_ties: bool
+) -> None:
     """Records the guess that a process makes one call at a time.
 
     It is in doubt if the mapping is a draft and nothing suggests a client or a thread.
@@ -227,9 +230,12 @@ def _guess_sequential(processes: Values, table: LogTable, guesses: Guesses) -> N
     is_doubtful = (
         mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.text(0))
     )
+    if only_ties:  # Without the order of tied calls there are fewer constraints, so a pass stands.
+        concurrent = replace(concurrent, reverses=(VIOLATION,))
     alternatives = [concurrent] if is_doubtful else []
     chosen = "a process's calls are sequential if they overlap only because their times are rounded"
-    guesses.add(chosen, "assumed", "sequential = true", *alternatives)
+    key = Key.TIED_CALLS if only_ties else ""
+    guesses.add(chosen, "assumed", "sequential = true", *alternatives, key=key)
 
 
 def _compare_with_earlier(
