@@ -196,3 +196,14 @@ def test_the_order_of_lines_is_neither_offered_nor_trusted_across_converted_logs
         assert paragraphs(done.stdout, "try:") == [
             "log times from one clock that are fine enough to order the two"
         ]
+
+
+def test_the_order_of_lines_counts_throughout_a_converted_rotated_log(tmp_path):
+    (tmp_path / "app.log.1").write_text("10:00:01 a acquired db\n10:00:02 a released db\n")
+    (tmp_path / "app.log").write_text("10:00:02 b acquired db\n10:00:03 b released db\n")
+    lines = ["--line", "{process} acquired {lock} => grant"]
+    lines += ["--line", "{process} released {lock} => release"]
+    run_here(["convert", "app.log.1", "app.log", *lines, "-o", "run.parquet"], tmp_path)
+    done = run_here(["analyze", "run.parquet", "--order", "lines", "-v"], tmp_path)
+    assert done.returncode == 0
+    assert "in the order of their lines (declared)" in " ".join(done.stdout.split())

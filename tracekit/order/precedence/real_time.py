@@ -62,6 +62,7 @@ from tracekit.order.precedence.reordering import (
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
 from tracekit.trace.join import NO_ORDER_ACROSS_LOGS, has_line_order, without_line_order
+from tracekit.trace.provenance.accounts import original_accounts
 from tracekit.trace.provenance.guesses import (
     IS_WRONG,
     READ_WHOLE,
@@ -542,7 +543,11 @@ def _declare(trace: Trace, option: str) -> Trace:
 def _is_pasted_by_converting(trace: Trace) -> bool:
     """Whether the rows come from several logs. Their order is then the converter's, and no log's."""
     source = trace.get("source")
-    return is_converted(trace) and source is not None and len(unique(source.array)) > 1
+    if not is_converted(trace) or source is None or len(unique(source.array)) < 2:
+        return False
+    # The files of a rotated log are one log, with one account for all of its lines.
+    first, *others = original_accounts(trace.accounts)
+    return bool(others) or source.code(first.source) >= 0
 
 
 def _is_in_effect(trace: Trace, option: str) -> bool:
