@@ -13,7 +13,7 @@ from tracekit.registry import checks
 INTRODUCTION = """# Checks
 
 Each check's page gives its meaning, an example, the fields that it needs, what it cannot see, its cost and its paper.
-`tracekit explain NAME` shows the same text. [Verdicts](../verdict-rules.md#required-and-measured-checks)
+`tracekit explain NAME` shows the same text. [Verdicts](../../concepts/verdicts.md#required-and-measured-checks)
 explains which checks decide a run, and [Anomalies](../anomalies.md) lists the names that violations can have. Checks
 that you write yourself are reported as [monitors](monitor.md)."""
 

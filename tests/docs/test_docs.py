@@ -70,7 +70,7 @@ def test_the_readme_links_to_the_most_common_tasks():
     linked = re.findall(r"\]\(docs/(.+?)\.md", TOP[0].read_text("utf-8"))
     assert {
         "reference/formats/jepsen",
-        "reference/log-formats",
+        "reference/mapping",
         "guides/raft-lab",
         "guides/cluster-down",
         "guides/tables",
