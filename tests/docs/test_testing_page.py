@@ -28,7 +28,7 @@ SMALLER = {
     "compare e842680a": "compare HEAD HEAD --only SCRATCH",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",
     "/tmp/broken": "/tmp/broken --only etcd-leader-killed",
-    "matrix > docs/reference/mutants.md": "matrix lai-yang --seeds 2 --operations 100 > SCRATCH/mutants.md",
+    "reference_impls.matrix": "reference_impls.matrix lai-yang --seeds 2 --operations 100",
 }
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import re
+import tomllib
 from dataclasses import replace
 from pathlib import Path
 
@@ -23,6 +23,8 @@ from tracekit.vocabulary import domain_fields, vocabularies
 
 NAMES = sorted(protocols())
 MUTANTS = [(name, mutant.name) for name in NAMES for mutant in protocols()[name].mutants]
+SEEDS_FILE = Path(__file__).with_name("mutant_seeds.toml")
+SEEDS = tomllib.loads(SEEDS_FILE.read_text("utf-8"))
 
 
 @pytest.mark.sweep(quick=1, slow=19)
@@ -132,51 +134,31 @@ def test_help_shows_what_a_protocol_takes(name: str) -> None:
         assert f"--{setting}" in shown.output
 
 
-def section_of_mutants(name: str) -> str:
-    page = (Path(__file__).parents[2] / "docs/reference/mutants.md").read_text()
-    return page.partition(f"## {name}\n")[2].partition("\n## ")[0]
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
-def test_the_documented_seed_violates_the_bold_check(
+def test_the_stored_seed_violates_the_mutants_check(
     name: str, mutant: str, tmp_path: Path, search: Search
 ) -> None:
-    lines = section_of_mutants(name).splitlines()
-    titles, *rows = [line.strip("| ").split(" | ") for line in lines if line.startswith("| ")]
-    (cells,) = [row for row in rows if row[0].startswith(f"`{mutant}`,")]
-    (check,) = [title for title, cell in zip(titles, cells, strict=True) if "**" in cell]
-
+    stored = SEEDS[name][mutant]
+    check = next(m.caught_by for m in protocols()[name].mutants if m.name == mutant)
     path = str(tmp_path / "run.parquet")
-    command = ["simulate", name, "--mutant", mutant, "--seed", cells[-1], "-o", path]
+    command = ["simulate", name, "--mutant", mutant, "--seed", str(stored["seed"]), "-o", path]
 
     def is_caught(*options: str) -> bool:
         assert CliRunner().invoke(tracekit_command, [*command, *options]).exit_code == 0
         return bool(analyze(path, check=[check])[check].violations)
 
     # If every run shows the bug, the seed is of no interest, and a short run usually does too.
-    runs = re.search(r"(\d+) runs", cells[0])[1]
-    may_be_short = f"**{runs}**" in cells and not search.is_full
+    may_be_short = stored["always"] and not search.is_full
     is_caught_early = may_be_short and is_caught("--operations", "100")
     assert is_caught_early or is_caught(), (
-        f"the page is stale: python -m reference_impls.matrix {name}"
+        f"{SEEDS_FILE.name} is stale: python -m reference_impls.matrix {name}"
     )
 
 
-def test_the_page_of_mutants_shows_each_one_caught() -> None:
-    for name in NAMES:
-        part = section_of_mutants(name)
-        for mutant in protocols()[name].mutants:
-            row = re.search(rf"^\| `{mutant.name}`, \d+ runs \|.*$", part, re.MULTILINE)
-            assert row, (
-                f"{name} {mutant.name}: python -m reference_impls.matrix > "
-                "docs/reference/mutants.md"
-            )
-            assert re.search(r"\*\*\d+\*\*", row[0]), f"{name} {mutant.name} is not caught"
-            assert f"`{mutant.name}` breaks the rule that {mutant.breaks}." in part
-        correct = re.search(r"^\| correct, \d+ runs \|(.*)\|", part, re.MULTILINE)
-        assert correct or not protocols()[name].mutants
-        assert correct is None or set(correct[1]) <= set(" .|")
+def test_each_mutant_has_a_seed_that_catches_it() -> None:
+    stored = {(name, mutant) for name, mutants in SEEDS.items() for mutant in mutants}
+    assert stored == set(MUTANTS), f"{SEEDS_FILE.name} says how to find a seed"
 
 
 def test_designs_and_protocols_are_the_same() -> None:
