@@ -113,7 +113,6 @@ nav:
           - reference/checks/watch.md
           - reference/checks/zab.md
       - reference/models.md
-      - reference/anomalies.md
       - reference/errors.md
       - reference/trace-format.md
       - reference/vocabulary.md
@@ -132,5 +131,4 @@ nav:
       - development/architecture.md
       - development/adding-a-check.md
       - development/testing.md
-      - reference/mutants.md
       - development/design.md

@@ -13,7 +13,6 @@ from docs.generate import anomalies, api, checks, cli, limits, results, traces
 REFERENCE = Path(__file__).parents[1] / "reference"
 NOTE = "<!-- Generated from the code by docs/generate. Do not edit. -->\n\n"
 PAGES: dict[str, Callable[[], str]] = {
-    "anomalies.md": checks.anomalies_page,
     "api.md": api.page,
     "checks/README.md": checks.page,
     "cli.md": cli.page,

@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from tests.support.manual import ROOT
-from tracekit.base.pages.manual import contents, manual, read_page
+from tracekit.base.pages.manual import MOVED, contents, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.explain import OTHER_TOPICS, command
 from tracekit.cli.list_ import command as list_command
@@ -72,7 +72,6 @@ def test_a_page_opens_by_its_name(name, title):
     [
         "large-runs",
         "lines",
-        "log-formats",
         "plugins",
         "predicates",
         "progress",
@@ -97,6 +96,36 @@ def test_a_page_that_has_moved_opens_by_its_released_names(name, form):
 @pytest.mark.parametrize("form", ["{}", "guides/{}", "docs/guides/{}.md"])
 def test_a_former_guide_opens_the_page_that_has_its_text(name, heading, form):
     assert heading in explain(form.format(name)).splitlines()
+
+
+@pytest.mark.parametrize(
+    ("former", "current"),
+    [
+        ("guides/log-formats", "reference/mapping"),
+        ("reference/anomalies", "reference/checks"),
+        ("reference/log-formats", "reference/mapping"),
+        ("reference/mutants", "learn/simulating"),
+        ("reference/order-rules", "concepts/order"),
+        ("reference/outages", "reference/progress"),
+        ("reference/summary", "reference/progress"),
+        ("reference/verdict-rules", "concepts/verdicts"),
+    ],
+)
+def test_a_removed_page_opens_the_page_that_replaces_it(former, current):
+    for name in (former, f"docs/{former}.md", former.partition("/")[2]):
+        assert explain(name).strip() == read_page(current)
+
+
+def test_each_former_name_leads_from_a_removed_page_to_a_current_one():
+    assert set(MOVED).isdisjoint(manual())
+    assert set(MOVED.values()) <= set(manual())
+
+
+def test_an_anomaly_is_explained_from_the_page_of_its_check():
+    assert explain("applied-again") == (
+        "applied-again: A replica applied a command that its state already included. "
+        "Check: `smr.prefix`.\n\nnext: tracekit explain smr.prefix\n"
+    )
 
 
 @pytest.mark.sweep(quick=1)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from tests.support.examples import found, options, recording
 from tracekit.analysis.whole import analyze
-from tracekit.base.pages import HEADINGS, pages
+from tracekit.base.pages import HEADINGS, listed_anomalies, pages
 from tracekit.execution import Execution
 from tracekit.registry import checks, checks_about
 
@@ -69,3 +70,8 @@ def test_every_anomaly_is_explained() -> None:
         assert re.fullmatch(r".+\. Check: `(.+)`\.", page.summary)[1] in {*checks(), "monitor"}, (
             anomaly
         )  # type: ignore[index]
+
+
+def test_an_anomaly_is_listed_only_once() -> None:
+    listings = Counter(name for name, _, _ in listed_anomalies())
+    assert listings and [name for name, number in listings.items() if number > 1] == []

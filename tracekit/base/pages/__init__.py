@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import cache
 from pathlib import Path
 
@@ -29,17 +29,25 @@ class Page:
 
 
 def page_file(family: str) -> Path:
-    """The file that describes a family of checks, or the list of "anomalies" or "errors"."""
-    return (
-        shipped("docs")
-        / ("reference" if family in ("anomalies", "errors") else "reference/checks")
-        / f"{family}.md"
-    )
+    """The file that describes a family of checks, or the list of "errors"."""
+    folder = "reference" if family == "errors" else "reference/checks"
+    return shipped("docs") / folder / f"{family}.md"
+
+
+def family_files() -> list[Path]:
+    """The files of all families of checks, in alphabetical order."""
+    files = (shipped("docs") / "reference/checks").glob("*.md")
+    return sorted(path for path in files if path.stem != "README")
 
 
 @cache
 def pages(family: str) -> Mapping[str, Page]:
-    """The page of every check of a family, by check name; empty if the family has no file."""
+    """The page of every check of a family, by check name; empty if the family has no file.
+
+    "errors" and "anomalies" count as families, whose pages have only a summary.
+    """
+    if family == "anomalies":
+        return _anomaly_pages()
     path = page_file(family)
     if not path.is_file():
         return {}
@@ -47,16 +55,32 @@ def pages(family: str) -> Mapping[str, Page]:
     return dict(map(_page, checks))
 
 
+def listed_anomalies() -> Iterator[tuple[str, str, str]]:
+    """Yields the name, the meaning and the check of each anomaly that a check's page lists."""
+    for path in family_files():
+        # A list above the first check belongs to the whole family.
+        sections = f"{path.stem}\n{path.read_text('utf-8')}".split("\n## ")
+        for section in sections:
+            check = section.partition("\n")[0]
+            listing = section.partition("\n### Anomalies\n")[2]
+            for name, lines in re.findall(r"(?m)^- `(.+?)`: (.+(?:\n  .+)*)", listing):
+                yield name, " ".join(lines.split()), check
+
+
 @cache
 def page_names() -> frozenset[str]:
     """The names of all checks that have a page."""
-    files = (shipped("docs") / "reference/checks").glob("*.md")
     titles = (
         (path.stem, title.decode())
-        for path in files
+        for path in family_files()
         for title in re.findall(rb"\n## (\S+)", path.read_bytes())
     )
     return frozenset(title for family, title in titles if title.startswith(f"{family}."))
+
+
+def _anomaly_pages() -> dict[str, Page]:
+    anomalies = sorted(listed_anomalies(), key=lambda anomaly: anomaly[0].lower())
+    return {name: Page(f"{meaning} Check: `{check}`.", {}) for name, meaning, check in anomalies}
 
 
 def _page(text: str) -> tuple[str, Page]:
@@ -66,5 +90,5 @@ def _page(text: str) -> tuple[str, Page]:
     for part in parts:
         heading, _, body = part.partition("\n")
         sections[heading] = re.sub(r"^```.*\n?", "", body, flags=re.MULTILINE).strip()
-    sections.pop("Anomalies", None)  # They are shown from the generated list of anomalies.
+    sections.pop("Anomalies", None)  # Each anomaly has a page of its own.
     return name, Page(summary.strip(), sections)
