@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from enum import Enum
 from functools import cached_property
 from importlib import import_module
@@ -18,15 +18,67 @@ from tracekit.order.happens_before import HappensBefore
 
 INTRODUCTION = """# Python API
 
-This page describes every [public name](compatibility.md). For an introduction, see
-[Python](python.md), [pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md)."""
-ORDER_MEMBERS = (
-    "precedes", "concurrent", "is_unknown", "past", "future", "path", "linearized", "frontiers", "lamport", "edges",
-    "unordered", "words", "to_networkx",
-)  # fmt: skip
+This page describes the [public names](compatibility.md), with the members that a program, a test or a plugin needs.
+`help()` shows the others. For an introduction, see [Python](python.md), [pytest](../guides/pytest.md) and
+[Your own rules](../guides/monitors.md)."""
 
-INTERNAL = ("Run.marks", "Run.with_mark", "Run.without_marks")
-"""What is documented is public, so these members are left out."""
+MEMBERS = {
+    "Check": "name run applies columns measured",
+    "Cluster": (
+        "size nodes traces kill_signal refuses_root command is_ready is_leader prepare set_up "
+        "endpoint fail_over rejoin port address proxy folder log others run start kill pause "
+        "resume wait_for leader"
+    ),
+    "Cut": (
+        "order counts of whole past consistent doubtful offending in_flight undelivered channels "
+        "largest_below smallest_above"
+    ),
+    "Execution": "trace options happens_before witness",
+    "Format": "name summary can_read read example can_read_folder",
+    "HappensBefore": (
+        "precedes concurrent is_unknown past future path linearized frontiers lamport edges "
+        "unordered to_networkx"
+    ),
+    "Options": "skew_ns budget_s listed list_repeats",
+    "Protocol": (
+        "name summary reference claims mutants faults simulate default_nodes minimum_nodes settings"
+    ),
+    "Recorder": (
+        "path process run time_ns restarts event crash restart send receive inject extract invoke "
+        "ok fail info raft_state close"
+    ),
+    "Recording": "settings folder inherited require wrap operation process trace check",
+    "Result": (
+        "verdict exit_code violations to_json raise_for_violation to_pandas events witness state "
+        "snapshot linearization plot to_networkx charts write_html trace checks rests_on "
+        "not_checked broken_assumptions execution stall outages ids"
+    ),
+    "Run": "",
+    "SetAside": "place reason text field",
+    "SetAsides": "of",
+    "Simulation": "nodes seed network faults mutant clients operations settings",
+    "Trace": "processes process kind columns run get named event source row select to_pandas to_parquet",
+    "TracekitError": "code summary at",
+    "Violation": (
+        "anomaly summary events edges facts damage moment check rivals unless cause "
+        "broken_assumption other_lines guess steps culprit"
+    ),
+    "Workload": "settings start tick",
+}
+"""The parameters, attributes and methods that the page shows of a class. Of a class that is not
+listed, it shows all. The others are just as public."""
+
+WITHOUT_SIGNATURE = (
+    "CheckResult", "Event", "Rule", "Run", "SetAside", "SetAsides", "Specification", "Trace", "Violation",
+)  # fmt: skip
+"""Users get these from tracekit, or their attributes already say what the constructor takes."""
+
+LINKED_MEMBERS = ("Result",)
+"""Other pages link to the members of these classes, so each member has a heading."""
+
+SEE_ALSO = {
+    "Run": "Its keywords are the keys of [what a run declares](trace-format.md#what-a-run-declares).",
+}
 
 
 def public_names() -> dict[str, list[str]]:
@@ -40,17 +92,22 @@ def public_names() -> dict[str, list[str]]:
 def page() -> str:
     """A section for each module. An object that several modules offer is described once."""
     parts = [INTRODUCTION]
-    first_module = {}
+    first_module: dict[int, str] = {}
     for module, names in public_names().items():
-        parts.append(f"## {module}")
+        sections = []
+        repeated = []
         for name in names:
             value = getattr(import_module(module), name)
-            parts.append(f"### {name}")
-            home = first_module.setdefault(id(value), module)
-            if home != module:
-                parts.append(f"The same as `{home}.{name}`.")
+            if first_module.setdefault(id(value), module) != module:
+                repeated.append(f"[`{name}`](#{name.lower()})")
             else:
-                parts += _describe(name, value)
+                sections += [f"### {name}", *_describe(name, value)]
+        parts.append(f"## {module}")
+        if module.startswith("tracekit.order."):  # `tracekit` offers these modules by name.
+            parts += _docstring(import_module(module))
+        if repeated:
+            parts.append(f"Described above: {', '.join(repeated)}.")
+        parts += sections
     parts += [
         "## HappensBefore",
         (
@@ -58,51 +115,84 @@ def page() -> str:
             "by row number, and return row numbers."
         ),
     ]
-    return "\n\n".join([*parts, *_members(HappensBefore, ORDER_MEMBERS)])
+    return "\n\n".join([*parts, *_members(HappensBefore)])
+
+
+def _is_shown(owner: str, name: str) -> bool:
+    if name.startswith("_"):
+        return False
+    return owner not in MEMBERS or name in MEMBERS[owner].split()
 
 
 def _describe(name: str, value: Any) -> Iterator[str]:
+    if inspect.ismodule(value):
+        yield f"The module [`{value.__name__}`](#{value.__name__.replace('.', '')})."
+        return
     is_class = inspect.isclass(value)
-    if inspect.isfunction(value) or (is_class and not issubclass(value, Enum | BaseException)):
-        yield f"```text\n{'class ' if is_class else ''}{name}{_signature(value)}\n```"
-    yield from _docstring(value)
+    has_constructor = is_class and not issubclass(value, Enum | BaseException)
+    if inspect.isfunction(value) or (has_constructor and name not in WITHOUT_SIGNATURE):
+        yield f"```text\n{'class ' if is_class else ''}{name}{_signature(value, name)}\n```"
+    yield from _docstring(value, name)
+    if name in SEE_ALSO:
+        yield SEE_ALSO[name]
     if is_class and issubclass(value, Enum):
         yield "Members: " + ", ".join(f"`{member.name}`" for member in value) + "."
     if is_class:
-        own_classes = [
-            cls for cls in reversed(value.__mro__) if cls.__module__.startswith("tracekit.")
-        ]
-        yield from _members(value, {name: None for cls in own_classes for name in vars(cls)})
+        yield from _members(value)
 
 
-def _members(cls: type, names: Iterable[str]) -> Iterator[str]:
-    for member_name in names:
-        if f"{cls.__name__}.{member_name}" in INTERNAL:
+def _members(cls: type) -> Iterator[str]:
+    """A list of the members that one paragraph explains, and a section for each of the others."""
+    items = []
+    sections = []
+    for name, member in _documented_members(cls):
+        usage = name + _signature(member) if inspect.isfunction(member) else name
+        paragraphs = list(_docstring(member))
+        is_short = not any("\n" in text or text.startswith("- ") for text in (usage, *paragraphs))
+        if is_short and cls.__name__ not in LINKED_MEMBERS:
+            items.append(f"- `{usage}`: {' '.join(paragraphs)}")
             continue
-        member = inspect.getattr_static(cls, member_name)
+        sections.append(f"#### {cls.__name__}.{name}")
+        if usage != name:
+            sections.append(f"```text\n{usage}\n```")
+        sections += paragraphs
+    if items:
+        yield "**Members**"
+        yield "\n".join(items)
+    yield from sections
+
+
+def _documented_members(cls: type) -> Iterator[tuple[str, Any]]:
+    """The methods and properties that the page shows, in the order of the source."""
+    own_classes = [
+        base for base in reversed(cls.__mro__) if base.__module__.startswith("tracekit.")
+    ]
+    for name in dict.fromkeys(name for base in own_classes for name in vars(base)):
+        member = inspect.getattr_static(cls, name)
         is_property = isinstance(member, property | cached_property)
         function = member if is_property else getattr(member, "__func__", member)
-        is_method = inspect.isfunction(function) and function.__name__ == member_name
-        if not member_name.startswith("_") and (is_property or is_method) and function.__doc__:
-            yield f"#### {cls.__name__}.{member_name}"
-            if is_method:
-                yield f"```text\n{member_name}{_signature(function)}\n```"
-            yield from _docstring(function)
+        is_method = inspect.isfunction(function) and function.__name__ == name
+        if (is_property or is_method) and function.__doc__ and _is_shown(cls.__name__, name):
+            yield name, function
 
 
-def _signature(value: Any) -> str:
+def _signature(value: Any, owner: str = "") -> str:
     """The parameters as the source spells them.
 
-    A default that has no literal is shown as three dots.
+    A default that has no literal is shown as three dots. After a parameter that `MEMBERS` leaves
+    out, the others are shown as keywords, since their positions are not apparent.
     """
     signature = inspect.signature(value)
-    words = []
+    words: list[str] = []
+    has_gap = False
     for parameter in signature.parameters.values():
-        if parameter.name in ("self", "cls") or parameter.name.startswith("_"):
+        if parameter.name in ("self", "cls"):
             continue
-        if parameter.kind is parameter.KEYWORD_ONLY and not any(
-            word.startswith("*") for word in words
-        ):
+        if not _is_shown(owner, parameter.name):
+            has_gap = True
+            continue
+        is_keyword = has_gap or parameter.kind is parameter.KEYWORD_ONLY
+        if is_keyword and not any(word.startswith("*") for word in words):
             words.append("*")
         word = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(
             parameter.kind, ""
@@ -128,28 +218,31 @@ def _is_literal(value: object) -> bool:
     )
 
 
-def _docstring(value: Any) -> Iterator[str]:
+def _docstring(value: Any, owner: str = "") -> Iterator[str]:
     for paragraph in (inspect.getdoc(value) or "").split("\n\n"):
         if paragraph.startswith(">>>"):
             yield f"```pycon\n{paragraph}\n```"
         elif paragraph.startswith("|"):
             yield paragraph.replace("``", "`")
         elif section := re.match(r"(\w+)\n-+\n", paragraph):
-            yield f"**{section[1]}**"
-            yield _items(paragraph[section.end() :])
+            has_members = section[1] in ("Attributes", "Parameters")
+            if items := _items(paragraph[section.end() :], owner if has_members else ""):
+                yield f"**{section[1]}**"
+                yield items
         elif re.match(r"- |[a-z_]+(, \w+)*: ", paragraph):
             yield _items(paragraph)
         elif paragraph:
             yield _prose(paragraph)
 
 
-def _items(text: str) -> str:
+def _items(text: str, owner: str = "") -> str:
     """A list with an item for each line that is not indented.
 
-    The names before its colon are set as code.
+    The names before its colon are set as code. If they are members of `owner`, `MEMBERS` selects them.
     """
     items = (_prose(item.removeprefix("- ")) for item in re.split(r"\n(?=\S)", text))
-    return "\n".join("- " + re.sub(r"^(\w+(?:, \w+)*):", r"`\1`:", item) for item in items)
+    shown = (item for item in items if _is_shown(owner, re.split(r"[,:]", item)[0]))
+    return "\n".join("- " + re.sub(r"^(\w+(?:, \w+)*):", r"`\1`:", item) for item in shown)
 
 
 def _prose(text: str) -> str:

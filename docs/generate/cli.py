@@ -6,13 +6,14 @@ import inspect
 import re
 import textwrap
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import click
 
-from docs.generate.markdown import inline
+from docs.generate.markdown import inline, table
 from tracekit.cli.grouped import GroupedCommand
 from tracekit.cli.main import tracekit_command
+from tracekit.protocols import NETWORKS, Protocol, protocols
 
 INTRODUCTION = """# Command line
 
@@ -23,6 +24,13 @@ Wherever a command takes a trace, you can name a sample from `tracekit list samp
 
 To complete names in Bash, run `eval "$(_TRACEKIT_COMPLETE=bash_source tracekit)"`. For Zsh, use `zsh_source`."""
 RANGE = re.compile(r" *\[[\d<=>]*x[\d<=>]*\]$")
+PROTOCOLS = (
+    "The table gives each protocol's default and minimum number of nodes, its default network, and "
+    "whether it takes `--transport tcp`."
+)
+SETTINGS = "Some protocols have settings of their own. A mutant may change their defaults."
+MUTANT_REMARK = ", unless the mutant needs another value"
+IN_THE_TABLE = re.compile(r" \(at least \d+\)| The protocol assumes .*| Default: .*")
 
 
 def page() -> str:
@@ -50,6 +58,10 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
     yield f"```text\nUsage: {path} {' '.join(command.collect_usage_pieces(context))}\n```"
     yield from _paragraphs(command.help or "")
 
+    if path == "tracekit simulate":
+        yield from _simulate_sections(context)
+        return
+
     groups = (
         command.grouped_options() if isinstance(command, GroupedCommand) else {"": command.params}
     )
@@ -61,7 +73,7 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
         if own and heading:
             yield f"### {heading}"
         if own:
-            yield "\n".join(f"- `{usage}`: {inline(RANGE.sub('', text))}" for usage, text in own)
+            yield _option_list(own)
     for other, options in by_command.items():
         names = ", ".join(f"`{usage.split(', ')[-1].split()[0]}`" for usage, _ in options)
         yield f"These work as in [{other}](#{other.replace(' ', '-')}): {names}."
@@ -69,6 +81,49 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
     siblings: dict[tuple[str, str], str] = {}
     for child in sorted(subcommands(context), key=lambda child: child.info_name != "analyze"):
         yield from _sections(child, siblings)
+
+
+def _simulate_sections(context: click.Context) -> Iterator[str]:
+    """The options that all protocols share, a table of the protocols, and their own settings."""
+    shared: dict[str, str] = {}
+    rows = []
+    settings = []
+    for child in subcommands(context):
+        protocol = protocols()[child.info_name]
+        own = []
+        for parameter in child.command.params:
+            usage, text = _option(parameter, child)
+            if parameter.name.startswith("setting_"):
+                own.append((usage, text.replace(MUTANT_REMARK, "")))
+            elif parameter.name in ("nodes", "network"):
+                shared[usage] = IN_THE_TABLE.sub("", text)
+            elif shared.setdefault(usage, text) != text:
+                raise ValueError(f"{usage} of {protocol.name} differs from the other protocols'")
+        rows.append(_protocol_row(protocol))
+        if own:
+            settings += [f"### tracekit simulate {protocol.name}", _option_list(own)]
+    yield _option_list(shared.items())
+    yield PROTOCOLS
+    yield table(("Protocol", "What it is", "Nodes", "Minimum", "Network", "TCP"), rows)
+    yield SETTINGS
+    yield from settings
+
+
+def _protocol_row(protocol: Protocol) -> tuple[str, ...]:
+    assumes_its_network = len(protocol.networks) < len(NETWORKS)
+    assumed = f"assumes {' or '.join(protocol.networks)}"
+    return (
+        f"`{protocol.name}`",
+        inline(protocol.summary),
+        str(protocol.default_nodes),
+        str(protocol.minimum_nodes),
+        assumed if assumes_its_network else protocol.networks[0],
+        "yes" if "tcp" in protocol.transports else "no",
+    )
+
+
+def _option_list(options: Iterable[tuple[str, str]]) -> str:
+    return "\n".join(f"- `{usage}`: {inline(RANGE.sub('', text))}" for usage, text in options)
 
 
 def _option(option: click.Parameter, context: click.Context) -> tuple[str, str] | None:

@@ -6,7 +6,7 @@ import shlex
 import click
 import pytest
 
-from docs.generate import PAGES, REFERENCE, generate
+from docs.generate import PAGES, REFERENCE, api, generate
 from docs.generate.checks import SITE, site_configuration
 from docs.generate.cli import subcommands
 from tests.support.manual import BLOCK, ROOT
@@ -20,6 +20,13 @@ MANUAL = sorted(ROOT.glob("docs/**/*.md"))
 @pytest.mark.parametrize("name", PAGES)
 def test_generated_pages_are_current(name):
     assert (REFERENCE / name).read_text("utf-8") == generate(name), "run: python -m docs.generate"
+
+
+@pytest.mark.parametrize("owner", api.MEMBERS)
+def test_the_api_page_shows_each_member_that_is_chosen_for_it(owner):
+    sections = re.split(r"(?m)^###? ", (REFERENCE / "api.md").read_text("utf-8"))
+    (section,) = [text for text in sections if text.startswith(f"{owner}\n")]
+    assert set(api.MEMBERS[owner].split()) <= set(re.findall(r"\w+", section))
 
 
 def test_the_menu_lists_every_family_of_checks():
