@@ -75,3 +75,9 @@ def test_every_anomaly_is_explained() -> None:
 def test_an_anomaly_is_listed_only_once() -> None:
     listings = Counter(name for name, _, _ in listed_anomalies())
     assert listings and [name for name, number in listings.items() if number > 1] == []
+
+
+def test_a_check_cites_the_source_of_its_family() -> None:
+    check = checks()["raft.log-matching"]
+    assert check.reference == "Ongaro & Ousterhout 2014, 5.3 and Figure 3"
+    assert "In Search of an Understandable Consensus Algorithm" in check.page["Reference"]

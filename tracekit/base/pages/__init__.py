@@ -51,8 +51,9 @@ def pages(family: str) -> Mapping[str, Page]:
     path = page_file(family)
     if not path.is_file():
         return {}
-    checks = re.split(r"^## ", path.read_text("utf-8"), flags=re.MULTILINE)[1:]
-    return dict(map(_page, checks))
+    introduction, *checks = re.split(r"^## ", path.read_text("utf-8"), flags=re.MULTILINE)
+    family_reference = introduction.partition("\n### Reference\n")[2].strip()
+    return dict(_page(check, family_reference) for check in checks)
 
 
 def listed_anomalies() -> Iterator[tuple[str, str, str]]:
@@ -83,7 +84,8 @@ def _anomaly_pages() -> dict[str, Page]:
     return {name: Page(f"{meaning} Check: `{check}`.", {}) for name, meaning, check in anomalies}
 
 
-def _page(text: str) -> tuple[str, Page]:
+def _page(text: str, family_reference: str) -> tuple[str, Page]:
+    """Parses one check's section. Its Reference ends with the source that the whole family cites."""
     title, *parts = re.split(r"^### ", text, flags=re.MULTILINE)
     name, _, summary = title.partition("\n")
     sections = {}
@@ -91,4 +93,6 @@ def _page(text: str) -> tuple[str, Page]:
         heading, _, body = part.partition("\n")
         sections[heading] = re.sub(r"^```.*\n?", "", body, flags=re.MULTILINE).strip()
     sections.pop("Anomalies", None)  # Each anomaly has a page of its own.
+    if family_reference:
+        sections["Reference"] += f"\n\n{family_reference}"
     return name, Page(summary.strip(), sections)
