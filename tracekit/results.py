@@ -67,7 +67,7 @@ class Edge:
 
 @immutable_value
 class Step:
-    """One step of a violation's story. The terminal and the report show the same steps.
+    """One step of a violation's witness. The terminal and the report show the same steps.
 
     Attributes
     ----------
@@ -126,7 +126,7 @@ PARTS_OF_SUM = "parts of the sum"
 
 @public_value
 class Violation:
-    """One violation of a property. Printing it gives its story, as in the terminal.
+    """One violation of a property. Printing it gives its witness, as in the terminal.
 
     Attributes
     ----------

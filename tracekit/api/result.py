@@ -56,7 +56,7 @@ class Result(RunResult):
         return frames.events_frame(frames.trace_to_copy(self), which)
 
     def witness(self, violation: Violation | int | None = None) -> pd.DataFrame:
-        """A violation's story as a frame, indexed like `events`. It is empty if there is none.
+        """A violation's witness as a frame, indexed like `events`. It is empty if there is none.
 
         The columns ``step``, ``text``, ``link`` and ``culprit`` come before the events' own.
 

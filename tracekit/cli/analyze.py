@@ -433,7 +433,7 @@ def command(
     """Check recorded runs, and show the events behind each violation.
 
     TRACE is a file, a folder, an archive, a glob, s3://BUCKET/PATH, or - for standard input. If you
-    name a file whose format is not in `tracekit list formats`, tracekit drafts a mapping for it.
+    name a file whose format is not in `tracekit list formats`, tracekit guesses a mapping for it.
     For a log in your own words, say what its lines mean with --line.
 
     Only required checks decide the verdict and the exit code. Other checks are measured, and never

@@ -36,7 +36,7 @@ lazy from tracekit.trace.trace import Trace
 
 
 @click.command(
-    short_help="Convert logs to another format, or draft a mapping.",
+    short_help="Convert logs to another format, or guess a mapping.",
     epilog="""\b
 Examples:
   tracekit convert n1.jsonl n2.jsonl n3.jsonl -o run.parquet
@@ -64,7 +64,7 @@ Examples:
     "--infer",
     is_flag=True,
     help=(
-        "Draft a mapping for the inputs and print it to standard output, "
+        "Guess a mapping for the inputs and print it to standard output, "
         "instead of converting them."
     ),
 )
@@ -110,7 +110,7 @@ def command(
     where: str | None,
     around: str | None,
 ) -> None:
-    """Convert logs to another format, or draft a mapping for them.
+    """Convert logs to another format, or guess a mapping for them.
 
     Several inputs are joined as the logs of one run. The command prints what the output format
     cannot store.

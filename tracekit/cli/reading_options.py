@@ -32,7 +32,7 @@ from_option = click.option(
     metavar="FORMAT|MAPPING.toml",
     help=(
         "Read the files in this format, or with this mapping. "
-        "Use `infer` to draft a mapping, or FILE.py:NAME for your own reader function. "
+        "Use `infer` to guess a mapping, or FILE.py:NAME for your own reader function. "
         "Repeat the option for each kind of file. Default: detected from each file's content."
     ),
     callback=lambda _context, _option, names: parse_choices(names),

@@ -18,7 +18,7 @@ def list_all(result: RunResult) -> list[str]:
     """Returns the assumptions as they are stored, with the choices of a draft in one phrase."""
     choices = [guess.chosen for guess in guesses_among(filter(_is_drafted, result.rests_on))]
     others = [one for one in result.rests_on if not _is_drafted(one)]
-    return [f"in the drafted mapping, {', '.join(choices)}", *others] if choices else others
+    return [f"in the guessed mapping, {', '.join(choices)}", *others] if choices else others
 
 
 def list_telling(result: RunResult) -> list[str]:

@@ -62,7 +62,7 @@ def read_traces(
     ----------
     path: what `analyze` reads: a file, a folder, an archive, a glob or the name of a sample; ``-``
         for standard input; a list of the logs of one run; a table; or a list of operations.
-    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft
+    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to guess
         one. If you give several, the one that skips the fewest rows is used. By default, the format
         is detected from the content.
     lines: what the lines of a log mean, as for `analyze`.

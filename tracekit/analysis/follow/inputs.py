@@ -201,7 +201,7 @@ class Input:
         if known := recognise(self.path, head_of(self.path)) if is_file else None:
             return ByFormat(known.name)
         error.help = (
-            "name a mapping with --from, or let --from infer draft one from the first lines. "
+            "name a mapping with --from, or let --from infer guess one from the first lines. "
             "For a server that has not logged an election yet, name its format (tracekit list "
             "formats)"
         )

@@ -83,7 +83,7 @@ def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
         steps[:0] = [
             shell.quoted("--line", f"{template} => VERB{_process_setting(template, trace)}"),
             f"in that option, name the values and write {verbs} (tracekit explain lines)",
-            f"add a --line for {others}, because --line replaces the draft",
+            f"add a --line for {others}, because --line replaces the guess",
         ]
     elif has_guessed_lines and has_code(result.reasons, Why.OPEN_QUESTION):
         steps.append("or check the lines that READ shows as guessed, and pass each one with --line")
@@ -151,7 +151,7 @@ def steps_to_confirm(
                 )
     return (
         "say what the lines mean with --line (tracekit explain lines)",
-        "if the draft is right, save it, delete its line `drafted = true`, and pass it with --from",
+        "if the guess is right, save it, delete its line `drafted = true`, and pass it with --from",
     )
 
 

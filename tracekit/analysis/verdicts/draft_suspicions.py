@@ -172,7 +172,7 @@ def _too_often(result: CheckResult, trace: Trace) -> str:
         comparisons = max(len(unique(index.array[index.filled])), result.violations_total)
     if comparisons < MANY or 2 * result.violations_total <= comparisons:
         return ""
-    return f"as drafted, {result.violations_total:,} of {comparisons:,} comparisons fail"
+    return f"with this guess, {result.violations_total:,} of {comparisons:,} comparisons fail"
 
 
 def _takes_count_for_id(result: CheckResult, trace: Trace) -> bool:

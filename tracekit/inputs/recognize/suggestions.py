@@ -312,7 +312,7 @@ def suggest_lines(
             first.traits.add(ErrorTrait.SUGGESTS_PER)
         for path, error in errors.items():
             if path not in undrafted or error.code == "TK103":  # A draft may yet read the others.
-                error.summary = "the table needs a description"
+                error.summary = "the table needs a mapping"
         first.at = _list_some([path for path in errors if path in files])
         return
     texts = {file: error for file, error in readable.items() if error.code != "TK103"}

@@ -68,7 +68,7 @@ RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
 DRAFTED = "drafted = true    # delete this line once you have checked the mapping"
 TESTS = "tests = true    # each test that the runner announces has its own servers"
 NO_CHECK = """\
-# No check can use this draft yet, because tracekit did not recognize what the log is about.
+# No check can use this mapping yet, because tracekit did not recognize what the log is about.
 # Add the fields that a check reads. `tracekit explain mapping` lists them, with examples."""
 
 
@@ -171,7 +171,7 @@ def draft(
                 "one mapping cannot read logs of several kinds",
                 at=str(kinds[1][0]),
                 found="; ".join(listed([path.name for path in kind]) for kind in kinds),
-                help="draft a mapping for each kind, then give --from once for each",
+                help="run convert --infer on each kind, then give --from once for each",
             )
 
         shipped = None if corrections else _draft_from_shipped(logs)
@@ -209,7 +209,7 @@ def draft(
             )
         except TracekitError as error:
             if error.code == "TK205":  # That is no fault of the draft. Reading reports it.
-                text = f"# The vector clocks are too large to try this draft.\n\n{body}"
+                text = f"# The vector clocks are too large to try this mapping.\n\n{body}"
                 return Draft(
                     text=text,
                     kind=tables.kind,
@@ -341,7 +341,7 @@ def _without_damage(data: bytes) -> bytes:
 def _no_draft(path: Path, found: str) -> TracekitError:
     return TracekitError(
         "TK210",
-        "cannot draft a mapping for the log",
+        "cannot guess a mapping for the log",
         at=str(path),
         found=found,
         want="rows that say who did what",
@@ -366,7 +366,7 @@ def _annotate(logs: Collection[Path], traces: Sequence[Trace], body: str, kind: 
     names = listed([path.name for path in logs])
     comments = [
         (
-            f"Drafted from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}, "
+            f"Guessed from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}, "
             "such as:"
         )
     ]

@@ -21,7 +21,7 @@ from tracekit.trace.run import Run
 lazy from tracekit.inputs.read.language.line import Line
 
 LIBRARY = Path(__file__).parents[1] / "mappings" / "library"
-UNSAVED = Path("the draft")
+UNSAVED = Path("the guess")
 """What messages call a mapping that ``--from infer`` drafted."""
 SERVER = "@server"
 """The column with the server that wrote a line."""

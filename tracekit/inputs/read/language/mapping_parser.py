@@ -482,7 +482,7 @@ def _require(file: MappingText, table: dict[str, Any], name: str, *required: str
                 at=str(file.path),
                 want=f'under [{name}]:  {target} = "the log\'s column"',
                 help=(
-                    "tracekit explain mapping has examples; convert LOG --infer drafts a mapping"
+                    "tracekit explain mapping has examples; convert LOG --infer guesses a mapping"
                 ),
             )
 

@@ -83,12 +83,12 @@ def require_events(path: Path, mapping: MappingFile, table: LogTable, data: byte
     )
     raise TracekitError(
         "TK201",
-        "the drafted mapping matches no line of the file"
+        "the guessed mapping matches no line of the file"
         if suspect
         else "no line of the file looks like an event",
         at=str(path),
         found=suspect.example if suspect else first_line(data),
-        help="draft a mapping for this file alone, and give --from once for each mapping",
+        help="run convert --infer on this file alone, and give --from once for each mapping",
         kind=None if suspect else ErrorKind.ALL_IGNORED,
     )
 

@@ -85,7 +85,7 @@ export class Report {
     this.tools = el("div", { class: "tools", role: "toolbar", "aria-label": "Picture" },
       button("order", () => this.setAxis("order"), { "data-axis": "order", title: "Space events evenly, with causes to the left of their effects (t)" }),
       button("time", () => this.setAxis("time"), { "data-axis": "time", title: `Place events by ${data.time.label} (t)` }),
-      button("fit", () => this.viewport?.fit(), { title: "Zoom to the story (f)" }), button("whole run", () => this.viewport?.whole(), { title: "Zoom out to the whole run (w)" }),
+      button("fit", () => this.viewport?.fit(), { title: "Zoom to the witness (f)" }), button("whole run", () => this.viewport?.whole(), { title: "Zoom out to the whole run (w)" }),
       button("cut", () => this.navigation.toggleCut(), { title: "Show the cursor as a cut, which can be dragged in each lane (x)" }),
       this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport, this.frame), { title: "Save the diagram as an image" }),
       button("SVG", () => this.viewport && saveSvg(name(), this.viewport, this.frame), { title: "Save the diagram as an image" }),

@@ -361,7 +361,7 @@ class Clocks:
         }
         clocks = from_values((vectors[k] for k in rows), pa.list_(pa.int64()))
         assert isinstance(clocks, ListColumn), "clocks are lists"
-        return assemble(columns, at="the draft"), clocks
+        return assemble(columns, at="the guess"), clocks
 
     def lines(self, idle: Collection[str], *, matched: bool, is_beside: bool) -> list[str]:
         """Writes the lines for the clocks, and asks about those that cannot be judged in full.

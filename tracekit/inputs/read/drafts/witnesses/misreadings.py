@@ -79,7 +79,7 @@ def _carried_term(witness: Witness) -> Iterator[str]:
     """A winner stays in the term of its campaign. Any other step may come with a new term."""
     is_carried = "raft.term" in witness.line.carried and "raft.term" in witness.fields
     if is_carried and witness.fields.get("raft.role") != "leader":
-        yield f"{witness.place} names no term, so the draft took that of an earlier line"
+        yield f"{witness.place} names no term, so the guess took that of an earlier line"
 
 
 def _bare_tag(witness: Witness) -> Iterator[str]:
@@ -87,7 +87,7 @@ def _bare_tag(witness: Witness) -> Iterator[str]:
     line = witness.line
     is_tag = not line.template and line.columns.get("name", "").startswith("bracket")
     if is_tag and line.dropped_values():
-        yield f"the draft reads only a tag of {witness.place}, and drops its message"
+        yield f"the guess reads only a tag of {witness.place}, and drops its message"
 
 
 def _unclear_names(witness: Witness, trace: Trace) -> Iterator[str]:
@@ -97,7 +97,7 @@ def _unclear_names(witness: Witness, trace: Trace) -> Iterator[str]:
             continue
         value = line.sentence.at(line.positions[field][0]).text
         if objection := _objection(field, line, trace):
-            yield f"the draft takes `{value}` in {witness.place} for {field}, but {objection}"
+            yield f"the guess takes `{value}` in {witness.place} for {field}, but {objection}"
 
 
 def _key_as_value(witness: Witness) -> Iterator[str]:
@@ -107,7 +107,7 @@ def _key_as_value(witness: Witness) -> Iterator[str]:
         if name.isidentifier() and re.search(
             rf"""\{{["']?{name}["']?[:=]""", witness.line.sentence.text
         ):
-            yield f"the draft takes `{name}` in {witness.place} for {field}, but it is only a key"
+            yield f"the guess takes `{name}` in {witness.place} for {field}, but it is only a key"
 
 
 def _objection(field: str, line: WitnessLine, trace: Trace) -> str:
@@ -150,7 +150,7 @@ def _longer_names(witnesses: Sequence[Witness]) -> Iterator[str]:
             if rest is None or re.fullmatch(DURATION, rest) or not name.isalpha():
                 continue
             if first.setdefault(name, rest) != rest:
-                yield f"the draft does not tell `{name} {first[name]}` and `{name} {rest}` apart"
+                yield f"the guess does not tell `{name} {first[name]}` and `{name} {rest}` apart"
 
 
 def _dropped_words(witness: Witness) -> Iterator[str]:
@@ -170,9 +170,9 @@ def _dropped_words(witness: Witness) -> Iterator[str]:
         may_deny = token.says("@hedges") and (is_vote or position > last_used)
         is_next_step = token.says(r"\w+ing") and not is_vote
         if (may_deny and not is_next_step) or (is_vote and token.says("@reply")):
-            yield f"the draft ignores the word `{token.text}` in {witness.place}"
+            yield f"the guess ignores the word `{token.text}` in {witness.place}"
     if is_vote and (contraction := re.search(r"\w+['’]t\b", sentence.text)):
-        yield f"the draft ignores the word `{contraction[0]}` in {witness.place}"
+        yield f"the guess ignores the word `{contraction[0]}` in {witness.place}"
 
 
 def _second_values(witness: Witness) -> Iterator[str]:
@@ -218,7 +218,7 @@ def _dropped_differences(one: Witness, other: Witness) -> Iterator[str]:
     for label, value in _unexplained_values(one).items():
         if others.get(label, value) != value:
             yield (
-                f"the draft drops `{label} {value}` in {one.place} "
+                f"the guess drops `{label} {value}` in {one.place} "
                 f"and `{label} {others[label]}` in {other.place}"
             )
 
@@ -253,7 +253,7 @@ def _different_speakers(one: Witness, other: Witness) -> Iterator[str]:
     verbs = [k for k, word in enumerate(words) if has_word(word, "@verbs @calls")]
     names = (words[position], other_words[position])
     if verbs and position < verbs[0] and not has_word(" ".join(names), "@levels"):
-        yield f"the draft takes `{names[0]}` and `{names[1]}` for one process"
+        yield f"the guess takes `{names[0]}` and `{names[1]}` for one process"
 
 
 def _hearsay(one: Witness, other: Witness) -> Iterator[str]:
