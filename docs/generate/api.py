@@ -19,8 +19,8 @@ from tracekit.order.happens_before import HappensBefore
 INTRODUCTION = """# Python API
 
 This page describes the [public names](compatibility.md), with the members that a program, a test or a plugin needs.
-`help()` shows the others. For an introduction, see [Python](python.md), [pytest](../guides/pytest.md) and
-[Your own rules](../guides/monitors.md)."""
+`help()` shows the others, and the parameters' types. For an introduction, see [Python](python.md),
+[pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md)."""
 
 MEMBERS = {
     "Check": "name run applies columns measured",
@@ -72,6 +72,9 @@ WITHOUT_SIGNATURE = (
     "CheckResult", "Event", "Rule", "Run", "SetAside", "SetAsides", "Specification", "Trace", "Violation",
 )  # fmt: skip
 """Users get these from tracekit, or their attributes already say what the constructor takes."""
+
+WITH_TYPES = ("Check", "Format", "Protocol")
+"""A plugin's author gives these classes functions, whose parameters only the types explain."""
 
 LINKED_MEMBERS = ("Result",)
 """Other pages link to the members of these classes, so each member has a heading."""
@@ -177,7 +180,7 @@ def _documented_members(cls: type) -> Iterator[tuple[str, Any]]:
 
 
 def _signature(value: Any, owner: str = "") -> str:
-    """The parameters as the source spells them.
+    """The parameters and the result as the source spells them.
 
     A default that has no literal is shown as three dots. After a parameter that `MEMBERS` leaves
     out, the others are shown as keywords, since their positions are not apparent.
@@ -197,7 +200,7 @@ def _signature(value: Any, owner: str = "") -> str:
         word = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(
             parameter.kind, ""
         ) + parameter.name
-        if isinstance(parameter.annotation, str):
+        if owner in WITH_TYPES and isinstance(parameter.annotation, str):
             word += f": {parameter.annotation}"
         default = parameter.default
         if default is not parameter.empty:
