@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from enum import Enum
 from functools import cached_property
 from importlib import import_module
+from itertools import islice
 from typing import Any
 
 from docs.generate.markdown import inline
@@ -20,7 +21,8 @@ INTRODUCTION = """# Python API
 
 This page describes the [public names](compatibility.md), with the members that a program, a test or a plugin needs.
 `help()` shows the others, and the parameters' types. For an introduction, see [Python](python.md),
-[pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md)."""
+[pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md). A wrong argument or an unreadable file raises
+`TracekitError`, with one of the [error codes](errors.md)."""
 
 MEMBERS = {
     "Check": "name run applies columns measured",
@@ -73,13 +75,20 @@ WITHOUT_SIGNATURE = (
 )  # fmt: skip
 """Users get these from tracekit, or their attributes already say what the constructor takes."""
 
+SUMMARY_ONLY = ("join", "merge_traced", "Simulation")
+"""Few users need more than the first paragraph of these, or another entry says the same."""
+
 WITH_TYPES = ("Check", "Format", "Protocol")
 """A plugin's author gives these classes functions, whose parameters only the types explain."""
+
+ERROR_CODES = re.compile(r"Raises\n-+\nTracekitError: .*(\n .*)*")
+"""A section that only lists error codes, which have a page of their own."""
 
 LINKED_MEMBERS = ("Result",)
 """Other pages link to the members of these classes, so each member has a heading."""
 
 SEE_ALSO = {
+    "Simulation": "Its attributes are the options of `tracekit simulate`.",
     "Run": "Its keywords are the keys of [what a run declares](trace-format.md#what-a-run-declares).",
 }
 
@@ -135,7 +144,7 @@ def _describe(name: str, value: Any) -> Iterator[str]:
     has_constructor = is_class and not issubclass(value, Enum | BaseException)
     if inspect.isfunction(value) or (has_constructor and name not in WITHOUT_SIGNATURE):
         yield f"```text\n{'class ' if is_class else ''}{name}{_signature(value, name)}\n```"
-    yield from _docstring(value, name)
+    yield from islice(_docstring(value, name), 1 if name in SUMMARY_ONLY else None)
     if name in SEE_ALSO:
         yield SEE_ALSO[name]
     if is_class and issubclass(value, Enum):
@@ -223,6 +232,8 @@ def _is_literal(value: object) -> bool:
 
 def _docstring(value: Any, owner: str = "") -> Iterator[str]:
     for paragraph in (inspect.getdoc(value) or "").split("\n\n"):
+        if ERROR_CODES.fullmatch(paragraph):
+            continue
         if paragraph.startswith(">>>"):
             yield f"```pycon\n{paragraph}\n```"
         elif paragraph.startswith("|"):

@@ -10,14 +10,13 @@ from collections.abc import Iterable, Iterator
 
 import click
 
-from docs.generate.markdown import inline, table
+from docs.generate.markdown import inline
 from tracekit.cli.grouped import GroupedCommand
 from tracekit.cli.main import tracekit_command
-from tracekit.protocols import NETWORKS, Protocol, protocols
 
 INTRODUCTION = """# Command line
 
-This page describes every command and option. `--help` adds examples, and the faults and mutants of each protocol.
+This page describes the commands and their options. `--help` adds examples.
 For `analyze`, `show` and `shrink`, `-h` shows only the most common options.
 Wherever a command takes a trace, you can name a sample from `tracekit list samples` instead.
 [Reading the output](../getting-started/output.md#exit-codes) lists the exit codes.
@@ -25,12 +24,10 @@ Wherever a command takes a trace, you can name a sample from `tracekit list samp
 To complete names in Bash, run `eval "$(_TRACEKIT_COMPLETE=bash_source tracekit)"`. For Zsh, use `zsh_source`."""
 RANGE = re.compile(r" *\[[\d<=>]*x[\d<=>]*\]$")
 PROTOCOLS = (
-    "The table gives each protocol's default and minimum number of nodes, its default network, and "
-    "whether it takes `--transport tcp`."
+    "`tracekit list protocols` lists the protocols. `tracekit simulate PROTOCOL --help` gives one's "
+    "faults, mutants and own settings, and its defaults for `--nodes` and `--network`."
 )
-SETTINGS = "Some protocols have settings of their own. A mutant may change their defaults."
-MUTANT_REMARK = ", unless the mutant needs another value"
-IN_THE_TABLE = re.compile(r" \(at least \d+\)| The protocol assumes .*| Default: .*")
+DEPENDS_ON_PROTOCOL = re.compile(r" \(at least \d+\)| The protocol assumes .*| Default: .*")
 
 
 def page() -> str:
@@ -59,7 +56,8 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
     yield from _paragraphs(command.help or "")
 
     if path == "tracekit simulate":
-        yield from _simulate_sections(context)
+        yield _option_list(_shared_options(context))
+        yield PROTOCOLS
         return
 
     groups = (
@@ -83,43 +81,19 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
         yield from _sections(child, siblings)
 
 
-def _simulate_sections(context: click.Context) -> Iterator[str]:
-    """The options that all protocols share, a table of the protocols, and their own settings."""
+def _shared_options(context: click.Context) -> list[tuple[str, str]]:
+    """The options of the protocols under ``simulate``, without what depends on the protocol."""
     shared: dict[str, str] = {}
-    rows = []
-    settings = []
     for child in subcommands(context):
-        protocol = protocols()[child.info_name]
-        own = []
         for parameter in child.command.params:
-            usage, text = _option(parameter, child)
             if parameter.name.startswith("setting_"):
-                own.append((usage, text.replace(MUTANT_REMARK, "")))
-            elif parameter.name in ("nodes", "network"):
-                shared[usage] = IN_THE_TABLE.sub("", text)
-            elif shared.setdefault(usage, text) != text:
-                raise ValueError(f"{usage} of {protocol.name} differs from the other protocols'")
-        rows.append(_protocol_row(protocol))
-        if own:
-            settings += [f"### tracekit simulate {protocol.name}", _option_list(own)]
-    yield _option_list(shared.items())
-    yield PROTOCOLS
-    yield table(("Protocol", "What it is", "Nodes", "Minimum", "Network", "TCP"), rows)
-    yield SETTINGS
-    yield from settings
-
-
-def _protocol_row(protocol: Protocol) -> tuple[str, ...]:
-    assumes_its_network = len(protocol.networks) < len(NETWORKS)
-    assumed = f"assumes {' or '.join(protocol.networks)}"
-    return (
-        f"`{protocol.name}`",
-        inline(protocol.summary),
-        str(protocol.default_nodes),
-        str(protocol.minimum_nodes),
-        assumed if assumes_its_network else protocol.networks[0],
-        "yes" if "tcp" in protocol.transports else "no",
-    )
+                continue
+            usage, text = _option(parameter, child)
+            if parameter.name in ("nodes", "network"):
+                text = DEPENDS_ON_PROTOCOL.sub("", text)
+            if shared.setdefault(usage, text) != text:
+                raise ValueError(f"{usage} of {child.info_name} differs from the other protocols'")
+    return list(shared.items())
 
 
 def _option_list(options: Iterable[tuple[str, str]]) -> str:
