@@ -1,5 +1,16 @@
-"""``clock.lamport``: recorded Lamport timestamps (Lamport 1978, "Time, clocks, and the ordering of
-events in a distributed system", rules IR1 and IR2).
+"""Checks recorded Lamport timestamps (``clock.lamport``).
+
+If an event happens before another, it must have the smaller timestamp. That is the Clock Condition
+of Lamport 1978, "Time, clocks, and the ordering of events in a distributed system". It follows if
+timestamps grow along each process (C1), and from each send to its receive (C2)::
+
+    A: 1   2 sends m
+    B: 1   2 receives m   3     breaks C2: the receive needs at least 3
+
+So each event is compared with only two others. The kernel `lamport_errors` has those comparisons,
+and `LamportClocks.judge` applies it. The rest of this file asks what the recording shows if
+messages have no ids: the timestamp that a receive says it got, an order by vector clocks
+(`along_recovered_edges`), or the sends that a receive can belong to (`unmatched`).
 """
 
 from __future__ import annotations
@@ -8,7 +19,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int8, Int64, isin
 from tracekit.base.threads import parallel_map, slices
 from tracekit.base.words import count
 from tracekit.checks.channel.rules import Channels
@@ -53,6 +64,15 @@ class LamportClocks(CountingClocks):
 
     def judge(self) -> Errors:
         """Compares each event with the previous one at its process, and with its send. O(n)."""
+        codes = self._compare_with_causes()
+
+        # The rows of one line or one multicast may share a tick.
+        codes[self.copies[codes[self.copies] != NOT_AFTER_SEND]] = 0
+        self._compare_with_carried(codes)
+        return self._find_root_causes(codes)
+
+    def _compare_with_causes(self) -> Int8:
+        """Returns each event's error under C1 and C2, or 0."""
         timed = self.timed
         send_of = self.messages.send_of
         codes = np.zeros(len(self.trace), np.int8)
@@ -69,20 +89,26 @@ class LamportClocks(CountingClocks):
             lambda rows: loops.lamport_errors(*columns, send_of, rows.start, rows.stop, codes),
             slices(len(codes)),
         )
-        codes[self.copies[codes[self.copies] != NOT_AFTER_SEND]] = 0
+        return codes
+
+    def _compare_with_carried(self, codes: Int8) -> None:
+        """Adds the errors under C2 of receives that record the timestamp of their message."""
         behind = self.carrying[self.clock[self.carrying] <= self.brought(self.carrying)]
         codes[behind[isin(codes[behind], (0, STOOD_STILL))]] = NOT_AFTER_SEND
-        bad = np.flatnonzero(codes)
-        errors = link_to_falls(
-            errors_of(bad, codes[bad].astype(np.int64)), timed.before[bad], send_of[bad]
-        )
-        late = errors.code == NOT_AFTER_SEND
-        process = self.trace.process
-        short = self.brought(bad) - self.clock[bad]
-        has_send = send_of[bad] >= 0
-        return merge_systematic(
-            errors, (late, process[bad], short), (late & has_send, process[send_of[bad]], short)
-        )
+
+    def _find_root_causes(self, codes: Int8) -> Errors:
+        """Links each error to the fall of a clock that explains it, and merges repeated ones."""
+        rows = np.flatnonzero(codes)
+        send = self.messages.send_of[rows]
+        errors = errors_of(rows, codes[rows].astype(np.int64))
+        errors = link_to_falls(errors, self.timed.before[rows], send)
+
+        # A process that is always off by the same amount has one bug.
+        is_behind = errors.code == NOT_AFTER_SEND
+        shortfall = self.brought(rows) - self.clock[rows]
+        by_receiver = (is_behind, self.trace.process[rows], shortfall)
+        by_sender = (is_behind & (send >= 0), self.trace.process[send], shortfall)
+        return merge_systematic(errors, by_receiver, by_sender)
 
     def brought(self, rows: Int64) -> Int64:
         """The timestamp of the message that each event received, or -1.

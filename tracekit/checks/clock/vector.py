@@ -1,6 +1,17 @@
-"""``clock.vector``: recorded vector timestamps (Fidge 1988, "Timestamps in message-passing systems
-that preserve the partial ordering"; Mattern 1989, "Virtual time and global states of distributed
-systems").
+"""Checks recorded vector timestamps (``clock.vector``).
+
+An event's vector counts, for each process, the events in its past (Fidge 1988, "Timestamps in
+message-passing systems that preserve the partial ordering"; Mattern 1989, "Virtual time and global
+states of distributed systems"). So it must be the maximum of the previous event's vector and that
+of the message it receives, plus one in its own component::
+
+    A: [1 0]   [2 0] sends m
+    B: [0 1]   [0 2] receives m     a missing merge: it should be [2 2]
+
+The kernel `vector_errors` has that rule, in `own_error` and `other_error`, and `VectorClocks.judge`
+applies it. Then `_right_if_unrecorded` asks what the recording shows. A component that is too high
+may count events that were not logged, but nothing explains one that is too low. If the send of a
+receive is unknown, `check_contradictions` compares the vectors of different processes instead.
 """
 
 from __future__ import annotations
@@ -222,6 +233,23 @@ class VectorClocks(CountingClocks):
 
     def judge(self) -> Errors:
         """Compares each event with the previous one at its process, and with its send. O(n p)."""
+        codes = self._compare_with_causes()
+        self._compare_with_carried(codes)
+        rows = np.flatnonzero(codes)
+        errors = errors_of(rows, codes[rows] % CODES, codes[rows] // CODES)
+
+        self._prefer_certain(errors)
+        errors = replace(errors, doubtful=self._right_if_unrecorded(errors))
+        if len(errors):
+            errors = self._link_causes(errors)
+
+        has_no_events = np.diff(self.execution.program_order.starts) == 0
+        counts_stranger = (errors.code == FROM_THE_FUTURE) & has_no_events[errors.component]
+        errors.code[counts_stranger] = UNKNOWN_PROCESS
+        return errors + self._stranger_errors(len(errors))
+
+    def _compare_with_causes(self) -> Int64:
+        """Returns each event's error plus `CODES` times the component that shows it, or 0."""
         trace = self.trace
         loops = kernels("order.clocks", work=len(self.values) + len(self.trace))
         codes = np.zeros(len(trace), np.int64)
@@ -236,20 +264,10 @@ class VectorClocks(CountingClocks):
         )
         shares = [np.arange(trace.components) % parts == part for part in range(parts)]
         parallel_map(
-            lambda mine: loops.vector_errors(walk, *columns, self.messages.send_of, mine, codes),
+            lambda share: loops.vector_errors(walk, *columns, self.messages.send_of, share, codes),
             shares,
         )
-        self._compare_with_carried(codes)
-        bad = np.flatnonzero(codes)
-        errors = errors_of(bad, codes[bad] % CODES, codes[bad] // CODES)
-        self._prefer_certain(errors)
-        errors = replace(errors, doubtful=self._right_if_unrecorded(errors))
-        errors = self._link_causes(errors) if len(errors) else errors
-        eventless = np.diff(self.execution.program_order.starts) == 0
-        errors.code[(errors.code == FROM_THE_FUTURE) & eventless[errors.component]] = (
-            UNKNOWN_PROCESS
-        )
-        return errors + self._stranger_errors(len(errors))
+        return codes
 
     def _prefer_certain(self, errors: Errors) -> None:
         """Prefers an error that unrecorded events cannot explain.

@@ -1,10 +1,19 @@
-"""Checks of causal consistency and PRAM.
+"""Checks causal consistency and PRAM.
 
-They include CC, CCv and CM of Bouajjani, Enea, Guerraoui and Hamza, POPL 2017.
+*Causal order* leads along each client's operations, and from each write to the reads that return
+its value. A read must not return a value that was overwritten in its own causal past::
 
-Each client's operations form a chain. The checks compute causal order, then add the edges that
-reads force until nothing changes or a cycle appears. PRAM is CM with program order in place of
-causal order.
+    c1: write x=1   write x=2   write y=1
+    c2: read y=1    read x=1                  violated: x=2 precedes y=1, which c2 has seen
+
+That rule, with the one that causal order has no cycle, is CC of Bouajjani, Enea, Guerraoui and
+Hamza, POPL 2017 (`causal`). Start with `_check_causal_order`, which has both. The stronger models
+also add the edges that reads force, until nothing changes or a cycle appears. For CCv
+(`convergence`), all clients must agree on one order of writes. For CM (`memory`), each may have its
+own. PRAM is CM with program order in place of causal order.
+
+The rules here take it as known which write each read saw. `session_checks` first asks what the
+recording shows about that, and searches with `reads_from` if values repeat.
 """
 
 from __future__ import annotations

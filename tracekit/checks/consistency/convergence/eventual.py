@@ -1,4 +1,18 @@
-"""Eventual consistency: whether replicas agree in the end, and how soon writes became visible."""
+"""Checks eventual consistency: once writes stop, all replicas return the same value.
+
+No finite run can refute "eventually", so the run must say when the time is up. It declares a
+settling time, or that it was idle in the end. With a settling time of 5 s::
+
+    0 s   write x=1
+    2 s   r2 reads x: nil     too early to count
+    6 s   r1 reads x: 1
+    7 s   r2 reads x: nil     violated: the final reads differ
+
+The evidence is clients' *final reads*, or the states that replicas record. `eventual` chooses
+between them. Start with `_judge_final_reads`: it selects the reads that count, compares them, and
+asks whether they show enough for a pass (`_why_undecided`). The check also measures how soon writes
+became visible.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +22,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, combine_codes, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, unique
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration
 from tracekit.checks.consistency.client_check import judge_clients
@@ -192,6 +206,7 @@ def _read_as_registers(execution: Execution) -> Execution:
 
 
 def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
+    """Requires that the reads of a key agree once its last write has had time to spread."""
     execution = _read_as_registers(execution)
     history = execution.derive(session_history)
     run = execution.trace.run
@@ -215,26 +230,14 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
 
     if run.quiescent or settle is not None:
         violated = conclusive.disagreeing()
-        uncovered, tried = _why_not_covered(history, final, differing)
-        reasons = [
-            *_why_unclear(history, final),
-            *uncovered,
-            *_why_still_writing(history, differing, violated),
-            *_why_only_disturbed(history, final.replica_counts() < heard),
-        ]
+        reasons, tried = _why_undecided(history, final, heard, differing, violated)
     else:
         violated = []
         reasons = [_why_not_quiescent(history, final, differing)]
         tried = (DECLARE_SETTLE,)
-
-    rests_on = [history.choice.text] if history.choice else []
-    rests_on += [real_time.text, _replica_assumption(execution)]
-    if not reasons:
-        rests_on.append(assume_quiescence(settle, "read"))
-    if not history.sessions.unclear_keys.all():  # Only registers are compared with their start.
-        rests_on += [
-            guess.with_alternatives(()) if violated else guess for guess in history.assumes
-        ]
+    rests_on = _list_assumptions(
+        execution, history, is_settled=not reasons, is_violated=bool(violated)
+    )
     if history.undeclared:
         reasons.insert(0, history.undeclared)
 
@@ -251,7 +254,7 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
         reasons=tuple(reasons),
         tried=tried,
         method="final reads by key and replica",
-        rests_on=tuple(rests_on),
+        rests_on=rests_on,
         facts={
             "keys": len(history.sessions.names),
             "open_writes_nobody_read": history.sessions.unread,
@@ -260,6 +263,42 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
         remark=_remark(facts),
         remarkable=False,
     )
+
+
+def _why_undecided(
+    history: SessionHistory,
+    final: FinalReads,
+    heard: Int64,
+    differing: list[int],
+    violated: list[int],
+) -> tuple[list[Statement], tuple[str, ...]]:
+    """What the final reads fail to show, and what to do about it.
+
+    heard: how many replicas had read each key, before the reads during faults were left out.
+    """
+    uncovered, tried = _why_not_covered(history, final, differing)
+    reasons = [
+        *_why_unclear(history, final),
+        *uncovered,
+        *_why_still_writing(history, differing, violated),
+        *_why_only_disturbed(history, final.replica_counts() < heard),
+    ]
+    return reasons, tried
+
+
+def _list_assumptions(
+    execution: Execution, history: SessionHistory, *, is_settled: bool, is_violated: bool
+) -> tuple[Statement, ...]:
+    """What a verdict on the final reads rests on."""
+    rests_on = [history.choice.text] if history.choice else []
+    rests_on += [execution.operations.real_time.text, _replica_assumption(execution)]
+    if is_settled:
+        rests_on.append(assume_quiescence(execution.trace.run.bounds.get(SETTLE), "read"))
+    if not history.sessions.unclear_keys.all():  # Only registers are compared with their start.
+        rests_on += [
+            guess.with_alternatives(()) if is_violated else guess for guess in history.assumes
+        ]
+    return tuple(rests_on)
 
 
 def _why_not_quiescent(
