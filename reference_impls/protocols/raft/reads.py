@@ -78,9 +78,11 @@ class Reads(Server):
     def _on_read(self, command: Command) -> None:
         """Queues a read, following thesis 6.4.
 
-        1. Wait for this term's no-op to commit. 2. Use the commit index as the read index. 3.
-           Confirm leadership with a round of
-        heartbeats. 4. Wait until the read index is applied. 5. Respond.
+        1. Wait for this term's no-op to commit.
+        2. Use the commit index as the read index.
+        3. Confirm leadership with a round of heartbeats.
+        4. Wait until the read index is applied.
+        5. Respond.
         """
         index = max(self.commit, self.no_op)
         if self.reads == "lease" and self._lease_holds():

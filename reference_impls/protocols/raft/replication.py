@@ -106,9 +106,10 @@ class Replication(Server):
         self._apply()
 
     def _store(self, previous: int, entries: Sequence[Entry]) -> None:
-        """3.
+        """Stores a leader's entries, by steps 3 and 4 of the receiver of AppendEntries (Figure 2).
 
-        Delete an existing entry that conflicts, and all that follow it. 4. Append those not there.
+        An existing entry that conflicts with a new one is deleted, and so are all that follow it.
+        Then the entries that are not yet in the log are appended.
         """
         for index, entry in enumerate(entries, previous + 1):
             if index > self.log.last_index or self.log.term_at(index) != entry.term:

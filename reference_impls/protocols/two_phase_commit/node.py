@@ -188,7 +188,7 @@ class TwoPhaseCommitNode(Site):
             self._decide(t, ABORT, f"no vote from {', '.join(silent)}")
 
     def _decide(self, t: Transaction, decision: str, reason: str = "") -> None:
-        """Decides.
+        """Decides the transaction.
 
         The commit record is the commit point, and is logged before the first COMMIT is sent (7.4).
         """

@@ -1,4 +1,4 @@
-"""Counters.
+"""Finds what transactions do to counters, and what they see of them.
 
 A read shows a sum but not which increments it includes, so only the search for an order can judge
 it.

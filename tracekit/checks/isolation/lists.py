@@ -1,4 +1,4 @@
-"""Lists.
+"""Finds the dependencies between transactions that append to lists.
 
 Every read is a prefix of the longest one, which gives the version order (Kingsbury & Alvaro 2020,
 4).

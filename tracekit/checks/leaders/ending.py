@@ -1,4 +1,20 @@
-"""How one cluster stands when its logs end: serving, down, shut down, or not known."""
+"""Says how a cluster stands when its logs end: serving, down, shut down, or not known.
+
+Logs that end without a leader need not show a fault. These two differ only in when the servers
+were stopped::
+
+    12:00:00  n1 leads term 4                  12:00:00  n1 leads term 4
+    12:05:00  n1 is stopped                    12:05:00  n1 is stopped
+    12:05:01  n2 campaigns in term 5           12:05:01  n2 campaigns in term 5, then 6, 7, ...
+    12:05:01  n2 and n3 are stopped            12:09:00  n2 and n3 are stopped
+
+On the left, the election is a side effect of an orderly shutdown (`is_shut_down`). On the right,
+n2 was `waiting` for minutes before somebody gave up, so the cluster was down.
+
+A *sign* is an event that shows a server's state, and an *attempt* is a sign that the server seeks
+a leader. The verdict rests on the signs after the last sign of service. If they show neither
+service nor a wait, `find_doubt` says why the run must not pass.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,16 @@
-"""Reports what a wrapper shows about order: each event's source, and when it was collected."""
+"""Orders a log's events by what its wrapper says: each line's source, and when it was collected.
+
+A *wrapper*, such as Docker Compose, collects the output of several programs and puts a prefix on
+each line. It may print one source after another, so the order of the lines can mislead::
+
+    n1  | 2026-03-05T12:00:03.100Z read x: 2
+    n2  | 2026-03-05T12:00:01.250Z write x: 2
+
+The programs have printed no times, but the wrapper's show that the write came first. A line is
+collected some time after it is written, so the program's own times are better evidence. The
+wrapper's are used only if the program's are missing or too coarse, and to notice that the sources
+write theirs in different zones. Start with `in_wrapper_order`.
+"""
 
 from __future__ import annotations
 

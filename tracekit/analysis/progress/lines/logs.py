@@ -1,4 +1,18 @@
-"""The logs of a run. A recording that has no other lines is read as one line for each event."""
+"""Finds what a run's logs say after an event, including the lines that gave no event.
+
+The events show where progress stopped. The cause is usually in the lines that follow::
+
+    n1.log:40   became candidate in term 7        the last event
+    n1.log:41   dial n2: connection refused       no event
+    ...
+    n1.log:900  dial n2: connection refused
+
+`Logs` finds the log of an event or a process. `RunLog.since` then returns a `Stretch` of that log:
+the lines around line 40, and the last ones. Each has its time on the run's clock if that is known,
+so a stall can be measured up to line 900. A stretch has a limited size, however long the log is.
+
+A recording without other lines, such as a Parquet file, is treated as one line for each event.
+"""
 
 from __future__ import annotations
 

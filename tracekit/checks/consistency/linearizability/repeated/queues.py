@@ -1,10 +1,21 @@
-"""A sweep for queues with repeated values that orders members only when a dequeue reveals it.
+"""Decides whether the history of a queue is linearizable, if a value may be enqueued repeatedly.
 
 A search over queue states must choose an order for every two overlapping enqueues, long before
-anyone observes it. This sweep chooses nothing. The order of enqueues only has to extend real time,
-so any member may leave next unless another member's enqueue ended before its own began. A
-configuration is the set of remaining members, together with the open operations that have taken
-effect. Members are numbered by the end of their enqueue.
+anyone observes it. This sweep leaves the order open until a dequeue reveals it::
+
+    c1   |--enqueue a--|               |-dequeue: b-|   |-dequeue: a-|   |-dequeue: a-|
+    c2      |--enqueue b--|
+    c3                      |-enqueue a-|
+
+Each enqueue adds a *member*. The order of members only has to extend real time, so any may leave
+next unless another member's enqueue ended before its own began. Here b may leave first, since it
+overlaps the first a. The second a must wait for both. So it would be a violation if the first two
+dequeues both returned a.
+
+A *configuration* is one way in which the history so far may have gone: the set of remaining
+members, together with the open operations that have taken effect. The history is linearizable if
+some configuration is left at the end. Members are numbered by the end of their enqueue, and these
+rules keep the configurations few:
 
 * A member may be present from the invocation of its enqueue, and is certainly present from its
   completion. Until then, an operation may still find the queue empty.
