@@ -242,10 +242,28 @@ def test_one_module_splits_places_and_the_names_of_events() -> None:
     }
 
 
+CORE = re.search(r"(?m)^\| Promise .*\n(?:\|.*\n)+", PAGE)[0]
+"""The table that leads from each promise to its code."""
+
+
 def test_the_page_names_only_files_that_exist() -> None:
     folders = (ROOT, ROOT / "tracekit", ROOT / "tracekit/inputs")
-    for name in re.findall(r"`([\w/]+\.py)`", PAGE):
+    for name in re.findall(r"`([\w/]+\.py)`", PAGE.replace(CORE, "")):
         assert any((folder / name).is_file() for folder in folders), name
+
+
+def test_the_map_of_the_core_names_only_files_and_functions_that_exist() -> None:
+    titles, _, *rows = [line.strip("| ").split(" | ")[1:] for line in CORE.splitlines()]
+    folders = [ROOT / title.split("`")[1] for title in titles]
+    assert len(rows) == 12
+    for row in rows:
+        for folder, cell in zip(folders, row, strict=True):
+            if cell == "none" and folder.name == "kernels":
+                continue
+            path, *names = re.findall("`(.+?)`", cell)
+            source = (folder / path).read_text("utf-8")
+            for name in names:
+                assert re.search(rf"\b(?:def|class) {name}\b", source), cell
 
 
 def test_commands_and_functions_do_not_join_logs_themselves() -> None:
