@@ -118,6 +118,7 @@ class Key(StrEnum):
     LINE_ORDER = "index"
     NEAR_MISSES = "near-misses"
     NEWEST_FIRST = "newest-first"
+    ONE_CLIENT = "one-client"
     REPEATS = "repeats"
     SHARED_SERVERS = "shared-servers"
     SPELLING = "spelling"

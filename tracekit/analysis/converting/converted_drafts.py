@@ -2,7 +2,7 @@
 
 Whether a draft has misread a violation's lines is decided on their text, which a converted file
 does not have. So it is decided before, and stored as an open question. The same goes for whether a
-violation depends on the order of calls that have equal times.
+violation depends on taking all calls of a file for those of one client.
 """
 
 from __future__ import annotations
@@ -13,16 +13,18 @@ from dataclasses import replace
 from tracekit.analysis.verdicts.doubts import ONE_CHECK, fork_of
 from tracekit.analysis.verdicts.draft_suspicions import drafts_of
 from tracekit.analysis.whole import analyze
-from tracekit.base.statements import Key, Why, code_of, key_of, without_key
+from tracekit.base.statements import Key, Why, code_of, key_of
 from tracekit.results import CheckResult
 from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import about_subjects
 from tracekit.trace.trace import LABEL, Trace
 
-ONE_CLIENT = (
-    "Some calls have equal times, and nothing shows that one client made them. "
-    "To resolve this, convert again with --line '* => process={COLUMN}'"
-)
+NAME_CLIENTS = "To resolve this, convert again with --line '* => process={COLUMN}'"
+ABOUT_CLIENTS = {
+    Key.TIED_CALLS: "Some calls have equal times, and nothing shows that one client made them.",
+    Key.ONE_CLIENT: "All calls were taken for one client's, but an unused column may name several.",
+}
+"""The question that each of these guesses leaves, if a violation depends on it."""
 
 
 def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
@@ -31,8 +33,13 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     may_misread = any(
         one.layout.templates or one.layout.pattern or one.suspicions for one in drafts
     )
-    ties = {one.chosen for one in guesses_among(trace.inferred) if key_of(one) == Key.TIED_CALLS}
-    if not may_misread and not ties:
+    about_clients = {
+        guess.chosen: f"{question} {NAME_CLIENTS}"
+        for key, question in ABOUT_CLIENTS.items()
+        for guess in guesses_among(trace.inferred)
+        if key_of(guess) == key
+    }
+    if not may_misread and not about_clients:
         return without_labels(trace), []
     result = analyze(trace)
     suspects: dict[str, set[str]] = {}
@@ -41,8 +48,8 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
             fork = fork_of(reason)
             if key_of(reason) == Key.MISREAD:
                 question = f"{reason} To resolve this, convert again with --line"
-            elif fork and fork.chosen in ties:
-                question = ONE_CLIENT
+            elif fork and fork.chosen in about_clients:
+                question = about_clients[fork.chosen]
             else:
                 continue
             suspects.setdefault(question, set()).add(ONE_CHECK + check.check)
@@ -55,7 +62,7 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     ]
     new = [question for question in questions if question not in trace.run.unsure]
     run = replace(trace.run, unsure=(*trace.run.unsure, *new))
-    inferred = without_key(trace.inferred, Key.TIED_CALLS)
+    inferred = tuple(one for one in trace.inferred if key_of(one) not in ABOUT_CLIENTS)
     return without_labels(replace(trace, run=run, inferred=inferred)), questions
 
 

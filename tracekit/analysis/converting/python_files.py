@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from tracekit.base.line_options import Lines
+from tracekit.base.statements import Key, key_of
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.archives import is_pipe
 from tracekit.inputs.recognize.choice import Choice
@@ -170,7 +171,7 @@ def keep_doubts(trace: Trace) -> Trace:
         from tracekit.analysis.converting.skipped_logs import with_skipped_logs
 
         trace = with_skipped_logs(trace)
-    if DRAFTED in readers_of(trace):
+    if DRAFTED in readers_of(trace) or Key.ONE_CLIENT in map(key_of, trace.inferred):
         from tracekit.analysis.converting.converted_drafts import with_suspicions
 
         trace, _ = with_suspicions(trace)

@@ -31,6 +31,7 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 )
 from tracekit.inputs.read.descriptions.doubts.statuses import offer_statuses
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
+from tracekit.inputs.read.descriptions.doubts.unnamed_clients import doubt_one_client
 from tracekit.inputs.read.descriptions.doubts.unselected_rows import add_unselected
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Batch, Fields
@@ -207,6 +208,7 @@ class _MatchedLog:
             guesses.made += doubt_long_names(self.description, guesses)
             guesses.made += offer_statuses(self.description, events, guesses)
             guesses.made += doubt_endings(self.description, self.matches)
+            guesses.made += doubt_one_client(log, self.description, self.matches, events, guesses)
 
         near_rows = self.leftovers.near_rows
         near_rows = near_rows[self.fields.runs[near_rows] == number]

@@ -29,6 +29,7 @@ from tracekit.english.lists import WORDS
 from tracekit.history.models.objects import COUNTING
 from tracekit.inputs.parse.times.dates import UNITS
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.descriptions.doubts.unnamed_clients import may_name_clients
 from tracekit.inputs.read.drafts.guesses import (
     CALLS,
     TIMELESS,
@@ -48,7 +49,7 @@ from tracekit.inputs.read.drafts.log_columns import (
     as_key,
     inline,
 )
-from tracekit.inputs.read.drafts.other_readings import other_readings
+from tracekit.inputs.read.drafts.other_readings import describe_reading, other_readings
 from tracekit.inputs.read.drafts.subjects.noise import is_noise, is_telling
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
@@ -180,7 +181,7 @@ class _Trial:
     def doubts(self) -> Iterator[OpenQuestion]:
         if "f" in self.targets:
             yield from (
-                *self.clients(),
+                *(list(self.clients()) or self.unnamed_clients()),
                 *self.times(),
                 *self.units(),
                 *self.outcomes(),
@@ -280,6 +281,21 @@ class _Trial:
             # A process's clock puts its calls in one order, but does not say how long they took.
             question = "Does each process log a call as it serves it? If not, give a `duration`."
             yield OpenQuestion("unsure", "duration", question)
+
+    def unnamed_clients(self) -> Iterator[OpenQuestion]:
+        """A table without a process is taken for one client, but a spare column may name several."""
+        if not self.log.is_table or self.sources("process") != [self.log.file]:
+            return
+        rows = [k for k in self.rows if self.of["f"][k]]
+        readings = [
+            describe_reading(
+                f"`{path}` names the client", "no column gives the process", {"column": path}
+            )
+            for path, cells in self.spare.items()
+            if may_name_clients(path, [cells[k] for k in rows])
+        ]
+        if readings:
+            yield OpenQuestion("unsure", "process", readings)
 
     def repeated(self, target: str, rows: Sequence[int], word: str) -> list[int]:
         """Returns the rows in which a process logs a word twice in succession."""

@@ -49,7 +49,8 @@ def other_readings(mapping: MappingFile, log: LogColumns) -> Iterator[OpenQuesti
     yield from (OpenQuestion("unsure", target, some) for target, some in readings.items() if some)
 
 
-def _reading(reading: str, evidence: str, source: Source) -> dict[str, Any]:
+def describe_reading(reading: str, evidence: str, source: Source) -> dict[str, Any]:
+    """Returns a reading that may withdraw a violation, as a mapping file has it."""
     return {
         "if": clean(reading),
         "because": clean(evidence),
@@ -121,7 +122,7 @@ def _split_processes(
         if len(pairs.T) > len(writers.labels) and set(sorts).isdisjoint(writers.labels):
             reading = f"`{path}` is part of a process's name"
             evidence = f"one `{paths[0]}` has several values of `{path}`"
-            yield _reading(reading, evidence, {"join": [path, paths[0]]})
+            yield describe_reading(reading, evidence, {"join": [path, paths[0]]})
 
 
 def _second_starts(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
@@ -135,7 +136,9 @@ def _second_starts(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]
         again = starts.sum() - len(firsts)
         if starts[firsts].all() and 0 < again <= (len(starts) - len(firsts)) / 5:
             source = {"column": path, "values": {label: "restart"}, "default": "internal"}
-            yield _reading(f"`{label}` is a restart", f"`{label}` begins each server's log", source)
+            yield describe_reading(
+                f"`{label}` is a restart", f"`{label}` begins each server's log", source
+            )
 
 
 def _numbers(rows: Bool, log: LogColumns) -> Iterator[tuple[str, Source, Values]]:
@@ -172,7 +175,7 @@ def _other_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
             and label != "t"
             and not is_same
         ):
-            yield _reading(
+            yield describe_reading(
                 f"only `{label}` gives the term", "the log has several labels for a term", source
             )
 
@@ -188,7 +191,7 @@ def _unseen_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]
         of_leaders, of_followers = (set(values.only(rows).labels) for rows in (leads, follows))
         is_process = is_named(label, "process", "time") or label in log.used
         if len(of_leaders) > 1 and of_leaders & of_followers and not is_process:
-            yield _reading(
+            yield describe_reading(
                 f"each `{label}` has its own leader",
                 f"leaders and followers log a `{label}`",
                 source,

@@ -5,15 +5,17 @@ Each other reading is the same log under a changed mapping.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from tracekit.base.statements import Assumed, Statement, worded
+from tracekit.base.statements import Assumed, Key, Statement, worded
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile, OtherReading, Source
 from tracekit.inputs.read.mappings.choices import describe_choice, describe_source, name_field
+from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.trace.origins.subjects import CORE_SUBJECTS
 from tracekit.trace.provenance.guesses import (
     ANY_FIELD,
@@ -121,6 +123,8 @@ class Guesses:
                     DRAFT: mapping if mapping.drafted and not mapping.lines else None,
                     "mapping": mapping.title,
                 }
+                if others and all(map(self._names_clients, others)):
+                    facts["key"] = Key.ONE_CLIENT
                 self.made.append(
                     Guess(
                         Assumed.READER,
@@ -133,6 +137,12 @@ class Guesses:
                 )
         self._add_omissions()
         self._add_rivals()
+
+    def _names_clients(self, other: OtherReading) -> bool:
+        """Whether a reading takes the process of calls from a column, in place of the file's name."""
+        own = [source for source in self.mapping.sources if source.target == "process"]
+        is_anonymous = all(FILE in source.paths for source in own)
+        return other.target == "process" and bool(other.sources) and is_anonymous
 
     def _add_omissions(self) -> None:
         """Gives both readings the same advice.
@@ -206,6 +216,8 @@ class Guesses:
 
         changes = self._with_sources(substitute)
         advice = self.advise(f"set `{other.target}` to the value of `then`, and {delete}")
+        if self.mapping.path == UNSAVED and self._names_clients(other):
+            advice = f"add --line '{spell_process(other.sources[0].columns[0])}'"
         reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
         return replace(
             self.other(other.reading, other.evidence, "", **changes),
@@ -227,6 +239,12 @@ class Guesses:
         title = self.mapping.title
         file = "the saved guess" if self.mapping.path == UNSAVED else title
         return worded(f"in {title}, {step}", f"{step} in {file}")
+
+
+def spell_process(column: str) -> str:
+    """Returns the line that takes each row's process from a column."""
+    name = re.sub(r"[^\w.]+", "_", column)
+    return f"* => process={{{name}}}"
 
 
 def _is_omission(other: OtherReading) -> bool:
