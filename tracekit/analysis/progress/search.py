@@ -99,7 +99,10 @@ def search(
     death = find_death(whole, with_events=True)
     logs = _cut_at_end(whole, death)
     works = [one for one in find_work(logs.execution) if is_asked or not one.may_be_abandoned]
-    waits = _measure_waits(works, logs, needs_lead)
+    # A short wait may keep a log from passing, so it must do the same once the log is converted.
+    originals = (one for one in execution.trace.accounts if one.is_converted)
+    had_lines = any(one.templates or one.is_mapped for one in originals)
+    waits = _measure_waits(works, logs, needs_lead or (had_lines and not is_judged))
     health = _find_health(logs, waits)
 
     told = [one for doubt, one in waits if failed_test or _is_told(doubt, one, is_asked, is_judged)]
