@@ -12,7 +12,7 @@ from functools import cached_property
 from tracekit.analysis.verdicts.excuses import is_excused, may_lack_evidence
 from tracekit.base import shell
 from tracekit.base.immutable import amend, immutable
-from tracekit.base.statements import Assumed, Key, Statement, Why, facts_of, has_key, worded
+from tracekit.base.statements import Assumed, Key, Statement, Why, facts_of, has_key
 from tracekit.base.words import listed
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.convergence.eventual import NAME as EVENTUAL
@@ -501,11 +501,7 @@ def _nothing_examined(
             f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} "
             "for this check to examine"
         )
-        join = "add the logs that contain them, and use --join"
-        steps = (
-            worded(join, "record them; or, if other logs have them, add those and --join"),
-            *steps,
-        )
+        steps = ("record them; or, if other logs have them, add those and --join", *steps)
 
     why = Statement(Why.NOTHING_EXAMINED, sentence, asked=True, **facts_of(sentence))
     return replace(

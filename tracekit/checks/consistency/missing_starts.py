@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, order_by
-from tracekit.base.statements import Assumed, Statement, Why, worded
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.history import DESCRIBED_BY_RESULT, history_of
 from tracekit.checks.rules.gaps import logging_of
 from tracekit.execution import Execution, Options
@@ -62,7 +62,7 @@ def judge_with_any_starts(
     elif "time_ns" in execution.trace:
         step = GIVE_DURATION
     else:  # A duration is of no use without times.
-        step = worded(GIVE_DURATION, "log when each call starts and when it ends")
+        step = "log when each call starts and when it ends"
     return replace(
         longest,
         certificate=None,
