@@ -3,7 +3,9 @@
     python -m benchmarks.against COMMIT [WORD ...]
 
 Both run the lines of ``python -m benchmarks`` in turn, with the same libraries. If words are given,
-only lines that contain one of them are run. The exit code is 1 if any line got slower or fails.
+only lines that contain one of them are run. Each runs twice with either commit, and up to seven
+times if it seems slower, and the lowest figures are compared. To look closer at one, add a word
+from its name and ``--scale 1``. The exit code is 1 if any line got slower or fails.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""Compares what tracekit finds in the servers' logs with what the clients saw."""
+"""Compares what tracekit finds in the servers' logs with what the clients saw.
+
+It runs ``--check progress`` on all logs, on one survivor's, and on the last 200 lines of each. These
+count as a miss:
+
+- A cluster that has been down for 30 s passes.
+- A healthy cluster, or an orderly shutdown, is called stuck.
+- A cluster that serves at the end does not pass, unless its scenario is marked `lacks_proof`.
+- The longest outage differs from what the clients saw by more than the server's detection time plus
+  the clients' timeout. An open outage may be shorter, because it is measured only up to the last
+  line. So may one that began before the last 200 lines.
+"""
 
 from __future__ import annotations
 

@@ -74,17 +74,20 @@ def _write_section(name: str, row: Row) -> str:
         "pip install": row.pip,
     }
     needs = [f"`{installer} {packages}`" for installer, packages in installers.items() if packages]
-    commands = [
-        " && ".join(map(" ".join, row.commands(is_control=is_control)))
-        for is_control in (False, True)
-    ]
+    command = " && ".join(map(" ".join, row.commands()))
+    old, new = row.control
+    control = (
+        f"Replace `{old.strip()}` with `{new.strip()}`."
+        if new.strip()
+        else f"Leave out `{old.strip()}`."
+    )
     lines = [
         f"## {name}\n",
-        f"{row.system}. {row.anomaly}:\n",
         f"> {row.finding}\n",
         "```sh",
-        *commands,
+        command,
         "```\n",
+        f"- **Control:** {control}",
         f"- **Needs:** {' and '.join(needs)}.",
         f"- **Setup:** {row.setup}",
     ]

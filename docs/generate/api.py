@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from enum import Enum
 from functools import cached_property
 from importlib import import_module
-from itertools import islice
 from typing import Any
 
 from docs.generate.markdown import inline
@@ -19,77 +18,86 @@ from tracekit.order.happens_before import HappensBefore
 
 INTRODUCTION = """# Python API
 
-This page describes the [public names](compatibility.md), with the members that a program, a test or a plugin needs.
-`help()` shows the others, and the parameters' types. For an introduction, see [Python](python.md),
+This page describes what a program, a test or a plugin usually needs of the [public names](compatibility.md). `help()`
+shows the others, with every member and the parameters' types. For an introduction, see [Python](python.md),
 [pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md). A wrong argument or an unreadable file raises
 `TracekitError`, with one of the [error codes](errors.md)."""
 
+LEFT_OUT = (
+    "cuts", "predicates", "Options", "merge_traced", "Rule", "Setting", "Simulation", "TraceBuilder", "join",
+    "SetAside", "SetAsides", "consistent_cuts", "count_consistent_cuts",
+)  # fmt: skip
+"""The public names that few users need, or that another entry covers."""
+
 MEMBERS = {
+    "analyze": "source model checks everything monitors format lines skew budget progress max_memory settings",
+    "simulate": "protocol faults runs output settings",
     "Check": "name run applies columns measured",
+    "CheckResult": (
+        "examined violations reasons tried suspected method certificate facts remark rests_on "
+        "broken_assumptions consequence_of verdict"
+    ),
     "Cluster": (
         "size nodes traces kill_signal refuses_root command is_ready is_leader prepare set_up "
-        "endpoint fail_over rejoin port address proxy folder log others run start kill pause "
-        "resume wait_for leader"
+        "endpoint fail_over rejoin port address proxy folder others run start"
     ),
-    "Cut": (
-        "order counts of whole past consistent doubtful offending in_flight undelivered channels "
-        "largest_below smallest_above"
-    ),
-    "Execution": "trace options happens_before witness",
+    "Cut": "order counts of past consistent doubtful offending in_flight undelivered largest_below smallest_above",
+    "Execution": "trace happens_before witness",
     "Format": "name summary can_read read example can_read_folder",
-    "HappensBefore": (
-        "precedes concurrent is_unknown past future path linearized frontiers lamport edges "
-        "unordered to_networkx"
-    ),
-    "Options": "skew_ns budget_s listed list_repeats",
-    "Protocol": (
-        "name summary reference claims mutants faults simulate default_nodes minimum_nodes settings"
-    ),
+    "HappensBefore": "precedes concurrent is_unknown past future path frontiers lamport edges to_networkx",
+    "Protocol": "name summary reference claims mutants faults simulate",
     "Recorder": (
         "path process run time_ns restarts event crash restart send receive inject extract invoke "
         "ok fail info raft_state close"
     ),
-    "Recording": "settings folder inherited require wrap operation process trace check",
+    "Recording": "settings inherited require wrap operation process trace check",
     "Result": (
         "verdict exit_code violations to_json raise_for_violation to_pandas events witness state "
-        "snapshot linearization plot to_networkx charts write_html trace checks rests_on "
-        "not_checked broken_assumptions execution stall outages ids"
+        "snapshot linearization plot to_networkx charts write_html"
     ),
     "Run": "",
-    "SetAside": "place reason text field",
-    "SetAsides": "of",
-    "Simulation": "nodes seed network faults mutant clients operations settings",
-    "Trace": "processes process kind columns run get named event source row select to_pandas to_parquet",
-    "TracekitError": "code summary at",
-    "Violation": (
-        "anomaly summary events edges facts damage moment check rivals unless cause "
-        "broken_assumption other_lines guess steps culprit"
-    ),
+    "Trace": "processes run get named event source row select to_pandas to_parquet",
+    "TracekitError": "code",
+    "Violation": "anomaly summary events edges facts damage check rivals unless cause guess steps culprit",
     "Workload": "settings start tick",
 }
-"""The parameters, attributes and methods that the page shows of a class. Of a class that is not
+"""The parameters, attributes and methods that the page shows of a name. Of one that is not
 listed, it shows all. The others are just as public."""
 
-WITHOUT_SIGNATURE = (
-    "CheckResult", "Event", "Rule", "Run", "SetAside", "SetAsides", "Specification", "Trace", "Violation",
-)  # fmt: skip
+WITHOUT_SIGNATURE = ("CheckResult", "Event", "Result", "Run", "Specification", "Trace", "Violation")
 """Users get these from tracekit, or their attributes already say what the constructor takes."""
 
-SUMMARY_ONLY = ("join", "merge_traced", "Simulation")
-"""Few users need more than the first paragraph of these, or another entry says the same."""
+SUMMARY_ONLY = (
+    "Cut", "definitely", "extremes", "HappensBefore.concurrent", "HappensBefore.is_unknown",
+    "HappensBefore.past", "HappensBefore.path", "Trace.to_pandas",
+)  # fmt: skip
+"""Few users need more than the first paragraph of these, or another page says the same."""
+
+WITHOUT_PROSE = ("Recorder", "Recording", "possibly", "rollback_line", "simulate")
+"""Another page introduces these, so only their summary and their lists are shown."""
 
 WITH_TYPES = ("Check", "Format", "Protocol")
 """A plugin's author gives these classes functions, whose parameters only the types explain."""
 
-ERROR_CODES = re.compile(r"Raises\n-+\nTracekitError: .*(\n .*)*")
-"""A section that only lists error codes, which have a page of their own."""
+ERROR_CODES = re.compile(r"Raises\n-+\nTracekitError: .*(\n .*)*|Raises\s+TracekitError\s[^.]*\.")
+"""A section or a sentence that only lists error codes, which have a page of their own."""
+
+COMPLEXITY = re.compile(r"(?<=\.)\s+O\([^.]*\.")
+"""A sentence such as "O(k p).", whose letters only the source explains."""
 
 LINKED_MEMBERS = ("Result",)
 """Other pages link to the members of these classes, so each member has a heading."""
 
 SEE_ALSO = {
-    "Simulation": "Its attributes are the options of `tracekit simulate`.",
+    "analyze": (
+        "These keywords work like the [options](cli.md#tracekit-analyze) of the same name: `expect`, "
+        "`never`, `inevitable`, `per`, `rule`, `causality`, `complete`, `join`, `order`, `repeats`, "
+        "`settle`, `engine`, `scratch` and `horizon`."
+    ),
+    "Recorder": "[Instrumenting a program](recording.md) has an example, and covers crashes and concurrency.",
     "Run": "Its keywords are the keys of [what a run declares](trace-format.md#what-a-run-declares).",
+    "possibly": "[Predicates](predicates.md) describes the expressions and their cost.",
+    "simulate": "It also takes the [options of the command](cli.md#tracekit-simulate) as keywords.",
 }
 
 
@@ -107,19 +115,12 @@ def page() -> str:
     first_module: dict[int, str] = {}
     for module, names in public_names().items():
         sections = []
-        repeated = []
         for name in names:
             value = getattr(import_module(module), name)
-            if first_module.setdefault(id(value), module) != module:
-                repeated.append(f"[`{name}`](#{name.lower()})")
-            else:
+            if name not in LEFT_OUT and first_module.setdefault(id(value), module) == module:
                 sections += [f"### {name}", *_describe(name, value)]
-        parts.append(f"## {module}")
-        if module.startswith("tracekit.order."):  # `tracekit` offers these modules by name.
-            parts += _docstring(import_module(module))
-        if repeated:
-            parts.append(f"Described above: {', '.join(repeated)}.")
-        parts += sections
+        if sections:
+            parts += [f"## {module}", *sections]
     parts += [
         "## HappensBefore",
         (
@@ -137,14 +138,16 @@ def _is_shown(owner: str, name: str) -> bool:
 
 
 def _describe(name: str, value: Any) -> Iterator[str]:
-    if inspect.ismodule(value):
-        yield f"The module [`{value.__name__}`](#{value.__name__.replace('.', '')})."
-        return
     is_class = inspect.isclass(value)
     has_constructor = is_class and not issubclass(value, Enum | BaseException)
     if inspect.isfunction(value) or (has_constructor and name not in WITHOUT_SIGNATURE):
         yield f"```text\n{'class ' if is_class else ''}{name}{_signature(value, name)}\n```"
-    yield from islice(_docstring(value, name), 1 if name in SUMMARY_ONLY else None)
+    summary, *paragraphs = _docstring(value, name)
+    yield summary
+    if name in WITHOUT_PROSE:
+        paragraphs = [text for text in paragraphs if text.startswith(("**", "- "))]
+    if name not in SUMMARY_ONLY:
+        yield from paragraphs
     if name in SEE_ALSO:
         yield SEE_ALSO[name]
     if is_class and issubclass(value, Enum):
@@ -160,6 +163,8 @@ def _members(cls: type) -> Iterator[str]:
     for name, member in _documented_members(cls):
         usage = name + _signature(member) if inspect.isfunction(member) else name
         paragraphs = list(_docstring(member))
+        if f"{cls.__name__}.{name}" in SUMMARY_ONLY:
+            del paragraphs[1:]
         is_short = not any("\n" in text or text.startswith("- ") for text in (usage, *paragraphs))
         if is_short and cls.__name__ not in LINKED_MEMBERS:
             items.append(f"- `{usage}`: {' '.join(paragraphs)}")
@@ -218,7 +223,8 @@ def _signature(value: Any, owner: str = "") -> str:
             )
         words.append(word)
     returned = signature.return_annotation
-    result = f" -> {returned}" if isinstance(returned, str) and not inspect.isclass(value) else ""
+    has_result = isinstance(returned, str) and returned != "None" and not inspect.isclass(value)
+    result = f" -> {returned}" if has_result else ""
     if len(", ".join(words)) > 70:
         return "(\n" + "".join(f"    {word},\n" for word in words) + f"){result}"
     return f"({', '.join(words)}){result}"
@@ -232,8 +238,7 @@ def _is_literal(value: object) -> bool:
 
 def _docstring(value: Any, owner: str = "") -> Iterator[str]:
     for paragraph in (inspect.getdoc(value) or "").split("\n\n"):
-        if ERROR_CODES.fullmatch(paragraph):
-            continue
+        paragraph = ERROR_CODES.sub("", paragraph).strip()
         if paragraph.startswith(">>>"):
             yield f"```pycon\n{paragraph}\n```"
         elif paragraph.startswith("|"):
@@ -264,4 +269,5 @@ def _prose(text: str) -> str:
         title = read_page(path[1]).partition("\n")[0].lstrip("# ")
         return f"[{title}](../{path[1]}.md)"
 
+    text = COMPLEXITY.sub("", text)
     return re.sub(r"(?<!`)docs/([\w/-]+)\.md", link, inline(text))

@@ -13,11 +13,13 @@ from tracekit.registry import checks
 INTRODUCTION = """# Checks and anomalies
 
 Each family's page gives the meaning of its checks, with an example, the fields that each needs, what it cannot see, its
-cost and its paper. [Verdicts](../../concepts/verdicts.md#required-and-measured-checks) explains which checks decide
+cost and its paper. A check without a Cost takes about as long as sorting the events that it reads.
+[Verdicts](../../concepts/verdicts.md#required-and-measured-checks) explains which checks decide
 a run. `tracekit list checks` lists every check with its rule, and `tracekit explain raft.log-matching` shows one.
 
 Every violation names an anomaly, which appears in the JSON result and in the HTML report. Each anomaly is listed under
-a check that finds it. To look one up, give its name, as in `tracekit explain stale-read`."""
+a check that finds it, by name alone if it just means that the rule is broken. To look one up, give its name, as in
+`tracekit explain stale-read`."""
 
 ROOT = Path(__file__).parents[2]
 SITE = ROOT / "mkdocs.yml"

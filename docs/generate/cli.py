@@ -27,11 +27,15 @@ PROTOCOLS = (
     "`tracekit list protocols` lists the protocols. `tracekit simulate PROTOCOL --help` gives one's "
     "faults, mutants and own settings, and its defaults for `--nodes` and `--network`."
 )
+RECORD_OPTIONS = (
+    "[Servers and databases under faults](../guides/real-systems.md) explains the options, and "
+    "`tracekit record SYSTEM --help` lists them with their defaults."
+)
 DEPENDS_ON_PROTOCOL = re.compile(r" \(at least \d+\)| The protocol assumes .*| Default: .*")
 
 
 def page() -> str:
-    """A section for each command and subcommand."""
+    """A section for each command."""
     return "\n\n".join(
         [INTRODUCTION, *_sections(click.Context(tracekit_command, info_name="tracekit"), {})]
     )
@@ -50,14 +54,18 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
     """
     command = context.command
     path = context.command_path
-    is_subcommand = path.count(" ") > 1
-    yield f"{'###' if is_subcommand else '##'} {path}"
+    yield f"## {path}"
     yield f"```text\nUsage: {path} {' '.join(command.collect_usage_pieces(context))}\n```"
     yield from _paragraphs(command.help or "")
 
     if path == "tracekit simulate":
         yield _option_list(_shared_options(context))
         yield PROTOCOLS
+        return
+
+    if path == "tracekit record":
+        yield "\n".join(map(_summarize, subcommands(context)))
+        yield RECORD_OPTIONS
         return
 
     groups = (
@@ -79,6 +87,11 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
     siblings: dict[tuple[str, str], str] = {}
     for child in sorted(subcommands(context), key=lambda child: child.info_name != "analyze"):
         yield from _sections(child, siblings)
+
+
+def _summarize(context: click.Context) -> str:
+    """A list item with the name and the first paragraph of a command."""
+    return f"- `{context.info_name}`: {next(_paragraphs(context.command.help))}"
 
 
 def _shared_options(context: click.Context) -> list[tuple[str, str]]:

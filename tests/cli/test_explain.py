@@ -10,6 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from tests.support.manual import ROOT
+from tracekit.base.pages import USUAL_COST
 from tracekit.base.pages.manual import MOVED, contents, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.explain import OTHER_TOPICS, command
@@ -126,6 +127,19 @@ def test_an_anomaly_is_explained_from_the_page_of_its_check():
         "applied-again: A replica applied a command that its state already included. "
         "Check: `smr.prefix`.\n\nnext: tracekit explain smr.prefix\n"
     )
+
+
+def test_an_anomaly_without_a_text_of_its_own_is_explained_by_its_rule():
+    rule = "A process has one vote on a transaction and never changes it."
+    assert explain("vote-changed").startswith(f"vote-changed: This rule is broken: {rule}")
+
+
+def test_a_check_shows_what_its_family_shares_and_the_usual_cost():
+    page = explain("lock.fencing")
+    needs = page.partition("\nNeeds\n")[2].partition("\nCannot see\n")[0]
+    assert "`lock.accept`" in needs
+    assert "`lock.name`, if there are several locks." in needs
+    assert f"\nCost\n    {USUAL_COST}\n" in page
 
 
 @pytest.mark.sweep(quick=1)

@@ -1,6 +1,8 @@
 """Lists each exit code, verdict, anomaly name and count that differs between two commits.
 
 Both analyze this checkout's samples, cases and examples, with the same libraries.
+A MANIFEST.toml has [[case]] tables with a `folder` and the arguments to `run` there, as in
+tests/cases, or [[file]] tables with a `path`.
 The exit code is 1 if anything differs, and 2 if the comparison itself fails.
 """
 

@@ -2,7 +2,13 @@
 
 A case simulates a system, keeps the rows and columns of one view, and asks that system's judge
 whether they still prove the bug. The judges share no code with tracekit. tracekit then reads the
-same rows with their true description.
+same rows with their true description. The verdict may be UNKNOWN only if a lost row could explain
+the proof. Runs are written as text, CSV and JSON Lines, in one file or one for each process, with
+and without restarts.
+
+The law also holds for our own schema, logged with the habits in `proofs/own_schema.py`, such as no
+ids or no markers. A check that `tests/oracle` finds broken must not hold there, and a healthy run
+must not be accused, also with ``--complete`` where that is true.
 """
 
 import random

@@ -15,6 +15,7 @@ from __future__ import annotations
 import json
 import re
 import sys
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -82,9 +83,11 @@ def found(name: str, events: str) -> str:
     """
     trace = recording(events)
     result: CheckResult = checks()[name].run(Execution(trace), options(events))
-    lines = (
-        finding(result.violations[0], WIDTH) if result.violations else wrapped(result.remark, WIDTH)
-    )
+    if result.violations:
+        # Every example could say which missing line would explain it.
+        lines = finding(replace(result.violations[0], unless=""), WIDTH)
+    else:
+        lines = wrapped(result.remark, WIDTH)
     return "\n".join(line.rstrip() for line in lines)
 
 

@@ -12,6 +12,8 @@ from tracekit.base.shipped import shipped
 
 HEADINGS = ("Meaning", "Example", "Needs", "Cannot see", "Cost", "Reference")
 """The parts of every check's page, in this order."""
+USUAL_COST = "About as much as sorting the events that it reads."
+"""The Cost of a check whose page gives none."""
 
 
 @immutable_value
@@ -52,20 +54,24 @@ def pages(family: str) -> Mapping[str, Page]:
     if not path.is_file():
         return {}
     introduction, *checks = re.split(r"^## ", path.read_text("utf-8"), flags=re.MULTILINE)
-    family_reference = introduction.partition("\n### Reference\n")[2].strip()
-    return dict(_page(check, family_reference) for check in checks)
+    _, shared = _split_parts(introduction)
+    return dict(_page(check, shared) for check in checks)
 
 
 def listed_anomalies() -> Iterator[tuple[str, str, str]]:
-    """Yields the name, the meaning and the check of each anomaly that a check's page lists."""
+    """Yields the name, the meaning and the check of each anomaly that a check's page lists.
+
+    One that is listed without a meaning is any violation of its check's rule.
+    """
     for path in family_files():
         # A list above the first check belongs to the whole family.
         sections = f"{path.stem}\n{path.read_text('utf-8')}".split("\n## ")
         for section in sections:
-            check = section.partition("\n")[0]
-            listing = section.partition("\n### Anomalies\n")[2]
-            for name, lines in re.findall(r"(?m)^- `(.+?)`: (.+(?:\n  .+)*)", listing):
-                yield name, " ".join(lines.split()), check
+            check, _, text = section.partition("\n")
+            rule = text.strip().partition("\n")[0]
+            listing = text.partition("\n### Anomalies\n")[2]
+            for name, lines in re.findall(r"(?m)^- `(.+?)`(?:: (.+(?:\n  .+)*))?", listing):
+                yield name, " ".join(lines.split()) or f"This rule is broken: {rule}", check
 
 
 @cache
@@ -84,15 +90,24 @@ def _anomaly_pages() -> dict[str, Page]:
     return {name: Page(f"{meaning} Check: `{check}`.", {}) for name, meaning, check in anomalies}
 
 
-def _page(text: str, family_reference: str) -> tuple[str, Page]:
-    """Parses one check's section. Its Reference ends with the source that the whole family cites."""
-    title, *parts = re.split(r"^### ", text, flags=re.MULTILINE)
+def _split_parts(text: str) -> tuple[str, dict[str, str]]:
+    """Returns the text above the first part, and the text of each part by its heading."""
+    title, *sections = re.split(r"^### ", text, flags=re.MULTILINE)
+    parts = {}
+    for section in sections:
+        heading, _, body = section.partition("\n")
+        parts[heading] = re.sub(r"^```.*\n?", "", body, flags=re.MULTILINE).strip()
+    return title, parts
+
+
+def _page(text: str, shared: Mapping[str, str]) -> tuple[str, Page]:
+    """Parses one check's section. Each part ends with what the whole family has under its heading."""
+    title, own = _split_parts(text)
     name, _, summary = title.partition("\n")
-    sections = {}
-    for part in parts:
-        heading, _, body = part.partition("\n")
-        sections[heading] = re.sub(r"^```.*\n?", "", body, flags=re.MULTILINE).strip()
-    sections.pop("Anomalies", None)  # Each anomaly has a page of its own.
-    if family_reference:
-        sections["Reference"] += f"\n\n{family_reference}"
-    return name, Page(summary.strip(), sections)
+    if own and "Cost" not in shared:
+        own.setdefault("Cost", USUAL_COST)
+    parts = {}
+    for heading in HEADINGS:
+        if paragraphs := [each[heading] for each in (own, shared) if heading in each]:
+            parts[heading] = "\n\n".join(paragraphs)
+    return name, Page(summary.strip(), parts)

@@ -1,10 +1,11 @@
 """Snapshot isolation and serializability: does some order of transactions make every read right?
 
 The problem is NP-complete (Papadimitriou 1979; Biswas & Enea 2019), but the order of completion is
-usually almost right. So that order is replayed, and only its errors become constraints. Cobra (Tan
-et al. 2020) and PolySI (Huang et al. 2023) prune and solve in the same way, but start with a
-constraint for every two writes of a key. A level holds only if a replay succeeds, never merely
-because no cycle could be inferred.
+usually almost right. So that order is replayed, and only its errors become constraints. Local
+changes to the order satisfy them, and a SAT solver steps in if those fail. Cobra (Tan et al. 2020)
+and PolySI (Huang et al. 2023) prune and solve in the same way, but start with a constraint for
+every two writes of a key. A level holds only if a replay succeeds, never merely because no cycle
+could be inferred.
 """
 
 from __future__ import annotations
