@@ -302,7 +302,9 @@ def _suggest_lines(
     misread: list[Path] = []
     draft = None
     for run in runs:
-        accounts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
+        # A converted file has tracekit's own columns, which need no templates.
+        originals = [account for account in run.result.trace.accounts if not account.is_converted]
+        accounts = [account for account in originals if account.reader == DRAFTED]
         if run.result.verdict is not Verdict.UNKNOWN or not accounts:
             continue
         from tracekit.inputs.recognize.suggestions import LogShapes

@@ -27,6 +27,7 @@ from tracekit.base.words import clean, parse_duration, parse_size
 from tracekit.cli.output import emit
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice
+lazy from tracekit.base.statements import plain_of
 lazy from tracekit.execution import STEPS_PER_SECOND, Budget, watching_budgets
 lazy from tracekit.inputs.find.paths import stored_history
 lazy from tracekit.inputs.recognize.drafting import how_to_save
@@ -423,5 +424,6 @@ def read_one(
         note(f"note: {sources[0]} holds several runs; only {history.name} is read")
         trace = read_run([str(history)], settings, note, read_with_progress, output)
     if not choices and any(account.reader == DRAFTED for account in trace.accounts):
-        note(f"note: the format is unknown, so the columns were guessed; {how_to_save(sources)}")
+        saving = plain_of(how_to_save(sources))
+        note(f"note: the format is unknown, so the columns were guessed; {saving}")
     return trace
