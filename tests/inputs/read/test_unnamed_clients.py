@@ -65,3 +65,11 @@ def test_converting_keeps_the_verdict(reading, by_python, model, code, tmp_path)
     else:
         run_here(["convert", "run.csv", *reading, "-o", "run.parquet"], tmp_path)
     assert analyze(tmp_path, "run.parquet", "--expect", model).returncode == code
+
+
+@pytest.mark.slow
+def test_a_client_may_have_a_full_name(tmp_path):
+    write_table(tmp_path, BOB_LAGS)
+    table = tmp_path / "run.csv"
+    table.write_text(table.read_text().replace("bob", "Bob Lee"))
+    assert analyze(tmp_path, "run.csv", "--expect", "causal").returncode == UNKNOWN

@@ -35,7 +35,12 @@ def may_name_clients(column: str, cells: Sequence[object]) -> bool:
     names = set(map(str, cells))
     if not all(cell is not None for cell in cells) or not 1 < len(names) < len(cells):
         return False
-    return bool(CLIENT.search(column)) or all(map(NAME.fullmatch, names))
+    return bool(CLIENT.search(column)) or all(map(_is_name, names))
+
+
+def _is_name(cell: str) -> bool:
+    """Whether a cell is like ``worker-2`` or ``Ann Lee``, and not a number or a sentence."""
+    return bool(NAME.fullmatch(cell)) or cell.istitle()
 
 
 def doubt_one_client(
