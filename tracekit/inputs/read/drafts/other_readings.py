@@ -39,6 +39,7 @@ def other_readings(mapping: MappingFile, log: LogColumns) -> Iterator[OpenQuesti
     columns = mapped_columns(log.table, mapping.operation or mapping.events[0])
     yield from _fixed_words(columns, log)
     if "f" in columns:
+        yield from _starts_without_ends(mapping, columns)
         return
     readings = {"process": list(_split_processes(mapping, columns, log))}
     if "raft.term" in columns:
@@ -57,6 +58,22 @@ def describe_reading(reading: str, evidence: str, source: Source) -> dict[str, A
         "then": source,
         "only_violations": True,
     }
+
+
+def _starts_without_ends(mapping: MappingFile, columns: Columns) -> Iterator[OpenQuestion]:
+    """A call's only time is taken for its end, even if the column is named like a start.
+
+    A pass is still right, as the call may have taken effect at that moment. But a slow write would
+    seem to be over before a read that it overlaps. So a violation must remain without the times.
+    """
+    if "start" in columns or "duration" in columns:
+        return
+    paths = [path for source in mapping.sources if source.target == "end" for path in source.paths]
+    if len(paths) == 1 and is_named(paths[0], "start") and not is_named(paths[0], "end"):
+        reading = describe_reading(
+            f"`{paths[0]}` is when a call began", "no column says when it ended", {"constant": 0}
+        )
+        yield OpenQuestion("unsure", "end", [reading])
 
 
 def _fixed_words(columns: Columns, log: LogColumns) -> Iterator[OpenQuestion]:

@@ -218,6 +218,8 @@ class Guesses:
         advice = self.advise(f"set `{other.target}` to the value of `then`, and {delete}")
         if self.mapping.path == UNSAVED and self._names_clients(other):
             advice = f"add --line '{spell_process(other.sources[0].columns[0])}'"
+        if other.target == "end" and not any(source.columns for source in other.sources):
+            advice = "log when each call ends too"  # No column can stand in for it.
         reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
         return replace(
             self.other(other.reading, other.evidence, "", **changes),
