@@ -35,7 +35,7 @@ from tracekit.trace.provenance.guesses import (
     in_every_reading,
 )
 from tracekit.trace.provenance.skip_codes import UNLISTED_VALUE, count_by_code, skip_code
-from tracekit.trace.run import DECLARED, UNORDERED, Run, about_subjects
+from tracekit.trace.run import DECLARED, SUBJECTS, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 if TYPE_CHECKING:
@@ -835,19 +835,27 @@ def _run_to_store(trace: Trace) -> Run:
         for other in guess.alternatives:
             step = f"convert again with {guess.declare}"
             are_options = guess.declare.startswith("-") or SETTLED in guess.facts
-            if run.is_described and not are_options:
+            if (run.is_described or "mapping" in guess.facts) and not are_options:
                 choices = ", or else ".join(dict.fromkeys([other.declare, guess.declare]))
                 step = f"{choices}; then convert again"
-            question = f"{guess.chosen}, but {other.evidence}. To resolve this, {step}"
+            doubt = f"{guess.chosen}, but {other.evidence}."
+            question = f"{doubt} To resolve this, {step}"
             if SETTLED in guess.facts or is_about_repeats:
                 question += f" if that is right; if not: {other.declare}"
             # A field that the run lacks may bring checks of its own, so nothing passes without it.
             if run.is_described and all(name in trace for name in other.fields):
                 question = about_subjects(question, other.fields)
-            if VIOLATION in other.reverses:
+            if VIOLATION in other.reverses and not _is_asked(doubt, trace.run.unsure):
                 run = replace(run, unsure=(*run.unsure, question))
-            run = replace(run, unread=(*run.unread, question)) if PASS in other.reverses else run
+            if PASS in other.reverses and not _is_asked(doubt, trace.run.unread):
+                run = replace(run, unread=(*run.unread, question))
     return run
+
+
+def _is_asked(doubt: str, questions: Iterable[str]) -> bool:
+    """Whether a run already has a question about a doubt that applies to every check."""
+    general = (question for question in questions if SUBJECTS not in facts_of(question))
+    return any(question.startswith(doubt) for question in general)
 
 
 def _json(value: Any) -> str:

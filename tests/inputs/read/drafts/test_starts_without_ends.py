@@ -44,3 +44,4 @@ def test_the_doubt_outlives_a_conversion(tmp_path):
     converted = run_here(["analyze", "run.parquet"], tmp_path)
     assert converted.returncode == UNKNOWN
     assert "=> VERB" not in converted.stderr
+    assert " ".join(converted.stdout.split()).count("no column says when it ended") == 1
