@@ -8,6 +8,7 @@ from tracekit.analysis.follow.checkpoint_encoding import decode, encode
 from tracekit.base.statements import Key, key_of, plain_of
 from tracekit.inputs.chunked.totals import statement_from
 from tracekit.inputs.open.wrappers.prefixes import ONLY_LOG_RECORDS, UNREAD_LOG_RECORDS
+from tracekit.inputs.read.language.mapping import UNSAVED, title_of
 from tracekit.trace.join import index_from_line_order
 from tracekit.trace.provenance.stored_sentences import load_note
 from tracekit.trace.run import Run
@@ -38,6 +39,12 @@ def test_stored_questions_keep_their_wording_and_get_keys_and_plain_words():
     assert json.loads(run.to_json()) == {"unread": questions}
     assert list(map(key_of, run.unread)) == [Key.NOT_READ_BACK, "", ""]
     assert list(map(plain_of, run.unread)) == [questions[0], "No receives.", questions[2]]
+
+
+def test_a_question_about_an_unsaved_guess_is_stored_in_words_that_load_again():
+    question = f"{title_of(UNSAVED)} (unread.lamport): No receives. Map `kind`."
+    run = Run.from_json(json.dumps({"unread": [question]}), "run.parquet")
+    assert list(map(plain_of, run.unread)) == ["No receives."]
 
 
 def test_the_statements_in_an_earlier_state_get_their_keys():

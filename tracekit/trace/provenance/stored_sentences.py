@@ -24,7 +24,9 @@ BEGINNINGS = {
     "the recording did not read back": Key.NOT_READ_BACK,
     "the tests share their servers": Key.SHARED_SERVERS,
 }
-FROM_DRAFT = r"the draft \(`tracekit convert --infer` saves it\) \(un(?:sure|read)\.[\w.]+\): "
+FROM_DRAFT = (
+    r"the (?:draft|guess) \(`tracekit convert --infer` saves it\) \(un(?:sure|read)\.[\w.]+\): "
+)
 """This begins a question from a draft that the user has never seen."""
 
 

@@ -135,7 +135,7 @@ class Writer:
                 parts.append(other)
                 lines = self.parts.joint_lines(parts, conditions)
             else:  # No condition tells its rows from the others.
-                evidence = f"the draft leaves out lines about {other.subject.topic}"
+                evidence = f"the guess leaves out lines about {other.subject.topic}"
                 field = next(field for field in (*SUBJECT_FIELDS, "kind") if field in other.columns)
                 reading = {"if": "that matters", "because": evidence}
                 questions.append(OpenQuestion("unread", field, [reading]))

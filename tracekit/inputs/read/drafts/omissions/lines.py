@@ -111,7 +111,7 @@ class Omissions:
             rows = suspects & ~is_asked
             if rows.any():
                 example = shorten(" ".join(self.lines[int(rows.argmax())].as_py().split()), 160)
-                evidence = clean(f"the draft leaves out {what}: `{example}`")
+                evidence = clean(f"the guess leaves out {what}: `{example}`")
                 yield OpenQuestion("unread", field, [{"if": "that matters", "because": evidence}])
 
     def _suspects(self) -> Iterator[tuple[str, Bool, str]]:
