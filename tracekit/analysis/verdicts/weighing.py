@@ -56,7 +56,6 @@ from tracekit.base.statements import (
     has_code,
     key_of,
     plain_of,
-    worded,
 )
 from tracekit.base.words import count
 from tracekit.execution import Execution
@@ -317,16 +316,13 @@ def _open_questions(
     question in both is also the likely reason why a required check is undecided.
     """
     run = trace.run
-    answer = "answer the question in the mapping, and delete any line that asks it"
-    steps = (answer,)
+    steps = ("answer the question in the mapping, and delete any line that asks it",)
     if run.marks.has_only_changes:  # State lines have no mapping.
         steps = ("correct that, and run the test again",)
     elif (run.unsure or run.unread) and _is_drafted_table(trace):
         steps = (GIVE_VERBS,)
     elif is_converted(trace):
-        steps = (
-            worded(answer, "analyze the original logs, or settle that and convert them again"),
-        )
+        steps = ("analyze the original logs, or settle that and convert them again",)
     both = [question for question in run.unsure if question in run.unread]
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
