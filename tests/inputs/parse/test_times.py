@@ -37,7 +37,10 @@ def reference(text: str) -> int | None:
     ) // timedelta(seconds=1)
     if abs(seconds) >= 2**63 // 10**9:
         return None
-    return seconds * 10**9 + (int(fraction[1][:9].ljust(9, "0")) if fraction else 0)
+    fraction_ns = int(fraction[1][:9].ljust(9, "0")) if fraction else 0
+    if fraction_ns and re.search(r"[T _]24", text):  # The day is over at 24:00:00.
+        return None
+    return seconds * 10**9 + fraction_ns
 
 
 @st.composite
@@ -78,6 +81,14 @@ def test_iso_agrees_with_the_reference(texts: list[str]) -> None:
     assert [iso_time(text.encode()) for text in texts] == expected
     assert iso_column(pa.array(texts, pa.string())).to_pylist() == expected
     assert iso_column(pa.array(["sliced off", *texts])[1:]).to_pylist() == expected
+
+
+def test_a_day_ends_at_24_and_no_later() -> None:
+    clocks = ["24", "24:00:00.000", "24:00:00.001", "24:00:01", "24:01"]
+    texts = [f"2025-12-31T{clock}" for clock in clocks]
+    expected = [NEW_YEAR, NEW_YEAR, None, None, None]
+    assert [iso_time(text.encode()) for text in texts] == expected
+    assert iso_column(pa.array(texts)).to_pylist() == expected
 
 
 def test_the_calendar_around_leap_years() -> None:

@@ -307,7 +307,9 @@ def _since_epoch(layout: re.Match[bytes], fields: Mapping[str, Any]) -> tuple[An
     hour = fields.get("hour", 0)
     minute = fields.get("minute", 0)
     second = fields.get("second", 0)
-    valid &= (hour < 24) & (minute < 60) & (second < 60)
+    fraction = fields.get("fraction", 0)
+    is_end_of_day = (hour == 24) & (minute == 0) & (second == 0) & (fraction == 0)
+    valid &= ((hour < 24) & (minute < 60) & (second < 60)) | is_end_of_day
 
     zone = (
         3600 * fields.get("zone_hour", 0)
@@ -320,7 +322,7 @@ def _since_epoch(layout: re.Match[bytes], fields: Mapping[str, Any]) -> tuple[An
     valid &= (zone < 86_400) & (abs(seconds) < MAX_SECONDS)
 
     decimals = len(layout["fraction"] or b"")
-    fraction_ns = fields.get("fraction", 0) * 10 ** (9 - decimals)
+    fraction_ns = fraction * 10 ** (9 - decimals)
     return seconds * 10**9 + fraction_ns, valid
 
 
