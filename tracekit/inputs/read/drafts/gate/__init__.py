@@ -9,7 +9,7 @@ There is no accusation:
 
 3. through a column that is named for another role (`columns.py`);
 4. while the witness's rows have an unused column that is named like one of its roles (`rows.py`);
-5. if the witness has labels that differ, but were given one meaning (`rows.py`).
+5. if the witness has labels that differ, but were taken for the same thing (`rows.py`).
 
 A verdict that these rules withhold takes a correction, or a verb for each kind of row.
 """

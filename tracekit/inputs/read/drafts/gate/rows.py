@@ -108,7 +108,7 @@ def _find_shared_meanings(log: LogColumns, part: Part, column: str) -> Iterator[
             if letters_of(common) != letters_of(rare):
                 suspects = _choose_suspects(part, column, common, rare, split_words(others))
                 yield Suspicion(
-                    suspects, ANY_FIELD, f"`{common}` and `{rare}` were given one meaning"
+                    suspects, ANY_FIELD, f"`{common}` and `{rare}` were taken for the same thing"
                 )
 
 
