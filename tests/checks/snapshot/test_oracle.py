@@ -14,6 +14,7 @@ from tests.checks.snapshot.executions import Colored, Marked, execution, trace
 from tests.oracle import snapshot as oracle
 from tests.support.selection import Search
 from tests.support.strategies import examples
+from tracekit.base.pages import pages
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
@@ -119,7 +120,8 @@ def test_every_anomaly_occurs_and_is_described(name: str) -> None:
         if seen >= CODES[name]:
             break
     assert seen == CODES[name]
-    assert all(code in checks()[name].page["Meaning"] for code in CODES[name])
+    for code in CODES[name]:
+        assert not pages("anomalies")[code].summary.startswith("This rule is broken"), code
 
 
 @pytest.mark.slow
