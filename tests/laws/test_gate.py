@@ -115,7 +115,8 @@ def test_no_accusation_through_a_second_label_with_the_same_meaning(label):
     rows[-2]["waited_ms"] = 600
     file = as_csv(rows, "run")
     result = tracekit.analyze(file)
-    assert result.exit_code == 3 and "were taken for the same thing" in str(result)
+    assert result.exit_code == 3
+    assert "were taken for the same thing" in " ".join(str(result).split())
 
     # A converted file does not forget that.
     assert command("convert", file, "-o", "saved.parquet")[0] == 0
