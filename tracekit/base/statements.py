@@ -119,6 +119,7 @@ class Key(StrEnum):
     NEAR_MISSES = "near-misses"
     NEWEST_FIRST = "newest-first"
     ONE_CLIENT = "one-client"
+    ONLY_STARTS = "only-starts"
     REPEATS = "repeats"
     SHARED_SERVERS = "shared-servers"
     SPELLING = "spelling"

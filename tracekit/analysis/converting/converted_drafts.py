@@ -2,7 +2,7 @@
 
 Whether a draft has misread a violation's lines is decided on their text, which a converted file
 does not have. So it is decided before, and stored as an open question. The same goes for whether a
-violation depends on taking all calls of a file for those of one client.
+violation depends on taking all calls of a file for those of one client, or their starts for ends.
 """
 
 from __future__ import annotations
@@ -20,9 +20,18 @@ from tracekit.trace.run import about_subjects
 from tracekit.trace.trace import LABEL, Trace
 
 NAME_CLIENTS = "To resolve this, convert again with --line '* => process={COLUMN}'"
-ABOUT_CLIENTS = {
-    Key.TIED_CALLS: "Some calls have equal times, and nothing shows that one client made them.",
-    Key.ONE_CLIENT: "All calls were taken for one client's, but an unused column may name several.",
+QUESTIONS = {
+    Key.TIED_CALLS: (
+        f"Some calls have equal times, and nothing shows that one client made them. {NAME_CLIENTS}"
+    ),
+    Key.ONE_CLIENT: (
+        "All calls were taken for one client's, but an unused column may name several. "
+        f"{NAME_CLIENTS}"
+    ),
+    Key.ONLY_STARTS: (
+        "The start of each call was taken for its end, because no column says when it ended. "
+        "To resolve this, log when each call ends too"
+    ),
 }
 """The question that each of these guesses leaves, if a violation depends on it."""
 
@@ -33,13 +42,13 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     may_misread = any(
         one.layout.templates or one.layout.pattern or one.suspicions for one in drafts
     )
-    about_clients = {
-        guess.chosen: f"{question} {NAME_CLIENTS}"
-        for key, question in ABOUT_CLIENTS.items()
+    by_guess = {
+        guess.chosen: question
+        for key, question in QUESTIONS.items()
         for guess in guesses_among(trace.inferred)
         if key_of(guess) == key
     }
-    if not may_misread and not about_clients:
+    if not may_misread and not by_guess:
         return without_labels(trace), []
     result = analyze(trace)
     suspects: dict[str, set[str]] = {}
@@ -48,8 +57,8 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
             fork = fork_of(reason)
             if key_of(reason) == Key.MISREAD:
                 question = f"{reason} To resolve this, convert again with --line"
-            elif fork and fork.chosen in about_clients:
-                question = about_clients[fork.chosen]
+            elif fork and fork.chosen in by_guess:
+                question = by_guess[fork.chosen]
             else:
                 continue
             suspects.setdefault(question, set()).add(ONE_CHECK + check.check)
@@ -62,7 +71,7 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     ]
     new = [question for question in questions if question not in trace.run.unsure]
     run = replace(trace.run, unsure=(*trace.run.unsure, *new))
-    inferred = tuple(one for one in trace.inferred if key_of(one) not in ABOUT_CLIENTS)
+    inferred = tuple(one for one in trace.inferred if key_of(one) not in QUESTIONS)
     return without_labels(replace(trace, run=run, inferred=inferred)), questions
 
 

@@ -31,6 +31,9 @@ def test_a_violation_stands_only_if_it_needs_no_end(time_column, calls, code, tm
     write_table(tmp_path, time_column, calls)
     assert run_here(["analyze", "run.csv"], tmp_path).returncode == code
 
+    assert run_here(["convert", "run.csv", "-o", "run.parquet"], tmp_path).returncode == 0
+    assert run_here(["analyze", "run.parquet"], tmp_path).returncode == code
+
 
 def test_the_step_asks_for_the_ends(tmp_path):
     write_table(tmp_path, "start_ms", SLOW_WRITE)

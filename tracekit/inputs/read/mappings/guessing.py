@@ -125,6 +125,8 @@ class Guesses:
                 }
                 if others and all(map(self._names_clients, others)):
                     facts["key"] = Key.ONE_CLIENT
+                elif others and all(map(_lacks_ends, others)):
+                    facts["key"] = Key.ONLY_STARTS
                 self.made.append(
                     Guess(
                         Assumed.READER,
@@ -218,8 +220,8 @@ class Guesses:
         advice = self.advise(f"set `{other.target}` to the value of `then`, and {delete}")
         if self.mapping.path == UNSAVED and self._names_clients(other):
             advice = f"add --line '{spell_process(other.sources[0].columns[0])}'"
-        if other.target == "end" and not any(source.columns for source in other.sources):
-            advice = "log when each call ends too"  # No column can stand in for it.
+        if _lacks_ends(other):
+            advice = "log when each call ends too"
         reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
         return replace(
             self.other(other.reading, other.evidence, "", **changes),
@@ -247,6 +249,12 @@ def spell_process(column: str) -> str:
     """Returns the line that takes each row's process from a column."""
     name = re.sub(r"[^\w.]+", "_", column)
     return f"* => process={{{name}}}"
+
+
+def _lacks_ends(other: OtherReading) -> bool:
+    """Whether a reading says that no column tells when calls ended."""
+    is_constant = bool(other.sources) and not any(source.columns for source in other.sources)
+    return other.target == "end" and is_constant
 
 
 def _is_omission(other: OtherReading) -> bool:
