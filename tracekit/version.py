@@ -1,4 +1,4 @@
 """The version; the package takes it from here."""
 
-VERSION = "0.6.0"
+VERSION = "0.7.0"
 TOOL = f"tracekit {VERSION}"
