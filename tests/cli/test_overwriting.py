@@ -33,6 +33,13 @@ LOGS = {
     "a collector's": b'{"resourceSpans":[{"resource":{},"scopeSpans":[{"scope":{},"spans":[]}]}]}',
     "a JSON array": b'[{"node": "n1", "term": 1}]',
     "torn Parquet": b"PAR1\x15\x04",
+    "a web page": b"<!doctype html>\n<html><head><title>About tracekit</title></head></html>",
+    "pytest's JUnit": b'<?xml version="1.0"?><testsuites name="pytest tests"><testsuite/>',
+    "a linter's SARIF": b'{"$schema": "sarif.json", "runs": [{"tool": {"driver": {"name": "x"}}}]}',
+    "a linter's for GitLab": b'[{"check_name": "E501", "description": "Line too long"}]',
+    "a drawn graph": b"strict digraph {\nnode [shape=box];\na -> b;\n}\n",
+    "a graph in GraphML": b'<?xml version="1.0"?><graphml><key id="d0" attr.name="x"/></graphml>',
+    "a drawn diagram": b"sequenceDiagram\n    participant api\n    api->>db: get\n",
 }
 KINDS = [kind for kind in vars(kinds).values() if isinstance(kind, kinds.FileKind)]
 
@@ -52,7 +59,7 @@ def test_a_pattern_after_report_destroys_no_trace(tracekit, tmp_path):
     done = tracekit("analyze", "--report", "a.parquet", "b.parquet")
     assert (done.returncode, done.stdout) == (2, "")
     assert "--report a.parquet" in done.stderr
-    assert "a Parquet trace, not an HTML report" in done.stderr
+    assert "a Parquet trace, not an HTML report of tracekit's" in done.stderr
     assert (tmp_path / "a.parquet").read_bytes() == (tmp_path / "b.parquet").read_bytes()
 
 

@@ -25,6 +25,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from tracekit.analysis import whole
@@ -103,6 +104,14 @@ class Resources:
             want = "local, dask, dask:WORKERS or dask:tcp://HOST:PORT"
             raise TracekitError(
                 "TK346", "unknown engine", at="--engine", found=self.engine, want=want
+            )
+        if self.scratch and Path(self.scratch).is_file():
+            raise TracekitError(
+                "TK346",
+                "the scratch folder is a file",
+                at="--scratch",
+                found=self.scratch,
+                help="name a folder after --scratch, and the files to analyze after that",
             )
         if self.horizon is not None and self.horizon < 0:
             raise TracekitError(

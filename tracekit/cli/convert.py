@@ -12,7 +12,7 @@ from tracekit.cli.completion import exports, offer
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.output import emit
 from tracekit.cli.reading_options import from_option, line_option, order_option, repeats_option
-from tracekit.cli.text import read_one, status
+from tracekit.cli.text import prepare_trace, read_one, status
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.recognize.choice import Choice, corrections_of, with_lines
 lazy from tracekit.analysis.converting.converted_drafts import with_suspicions
@@ -31,7 +31,7 @@ lazy from tracekit.inputs.recognize.detection import own_reader
 lazy from tracekit.order.global_states.selection import events_where
 lazy from tracekit.report.lanes import neighbourhood
 lazy from tracekit.trace.damage.repetitions import declare_repeats
-lazy from tracekit.trace.files.output import require_replaceable
+lazy from tracekit.trace.files.signature import Writer
 lazy from tracekit.trace.trace import Trace
 
 
@@ -133,7 +133,8 @@ def command(
             help="checking only part of a run can report false violations",
         )
 
-    require_replaceable(output, export.kind, "--output")
+    writer = Writer("convert", output, sources)
+    prepare_trace(writer, "--output", export.kind)
     trace = read_one(sources, with_lines(from_, lines), output, order)
     if repeats:
         trace = declare_repeats(trace, repeats)
@@ -152,7 +153,7 @@ def command(
             left_out = export.window(trace, Path(output), rows)
             events = f"{len(rows):,} of {events}"
         else:
-            left_out = export.write(trace, Path(output))
+            left_out = export.write(writer.sign(trace), Path(output))
 
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""
     emit(clean(f"{output}   {events}{aside}"))

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tracekit.base.words import clean, count
-from tracekit.cli.output import emit
+from tracekit.cli.output import emit, finish_despite_output
 from tracekit.cli.text import style, width, writable
 from tracekit.errors import TracekitError
 lazy from tracekit.inputs.config import Config
@@ -114,6 +114,8 @@ class Delivery(NamedTuple):
                 summary = "two outputs would be written to the same file"
                 raise TracekitError("TK345", summary, at=option, found=file, help=hint)
             writable(file, option, kind)
+        if self.files or self.update_baseline or report:
+            finish_despite_output()
 
     def apply_baseline(self, run: CheckedRun) -> CheckedRun:
         if not self.baseline:

@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from tracekit.cli.completion import offer
-from tracekit.cli.output import emit
+from tracekit.cli.output import emit, finish_despite_output
 from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one, status, width, writable
 from tracekit.inputs.recognize.choice import Choice, with_lines
@@ -49,6 +49,7 @@ def command(
     """
     if report:
         writable(report, "--report", kinds.REPORT)
+        finish_despite_output()
     names = (
         (one, other) if Path(one).name == Path(other).name else (Path(one).name, Path(other).name)
     )

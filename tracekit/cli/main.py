@@ -21,7 +21,7 @@ import click
 import tracekit.cli
 from tracekit.base.memory import ShortageError, is_lack_of_memory, save_address_space, too_large
 from tracekit.cli.encoding import escape_unencodable
-from tracekit.cli.output import emit
+from tracekit.cli.output import emit, raising_failures
 from tracekit.errors import TracekitError, nearest
 from tracekit.version import TOOL
 
@@ -98,7 +98,8 @@ class Commands(click.Group):
         click's own code, 1, would mean that a check is violated, and 0 that all hold.
         """
         try:
-            return super().invoke(ctx)
+            with raising_failures():
+                return super().invoke(ctx)
         except OSError as error:
             # Windows reports a closed pipe as an invalid argument.
             is_closed_on_windows = (

@@ -5,7 +5,8 @@ tests/cli/test_output.py checks that nothing else prints.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 
 import click
 
@@ -29,6 +30,31 @@ ESCAPES: Mapping[str, Callable[[str], str]] = {
 }
 
 
+_failures: list[OSError] | None = None
+"""The failures to print, once they have to wait for the command's end."""
+
+
+def finish_despite_output() -> None:
+    """Lets a command write its files even if printing fails, as after ``| head`` has ended.
+
+    A command without files stops at the first failure, since nobody would see its work.
+    """
+    global _failures
+    _failures = _failures or []
+
+
+@contextmanager
+def raising_failures() -> Iterator[None]:
+    """Surrounds a command, and then raises the first failure to print that it has put off."""
+    global _failures
+    try:
+        yield
+        if _failures:
+            raise _failures[0]
+    finally:
+        _failures = None
+
+
 def emit(text: str = "", *, format: str = "text", err: bool = False, end: str = "\n") -> None:
     """Prints text so that a CI host finds no command in it.
 
@@ -39,4 +65,10 @@ def emit(text: str = "", *, format: str = "text", err: bool = False, end: str = 
     # click removes escape sequences where it shows no colors. Data, and a line that is redrawn,
     # must keep theirs.
     keeps_sequences = format != "text" or text.startswith("\r")
-    click.echo(ESCAPES[format](text) + end, err=err, nl=False, color=keeps_sequences or None)
+    try:
+        click.echo(ESCAPES[format](text) + end, err=err, nl=False, color=keeps_sequences or None)
+    except OSError as error:
+        if _failures is None:
+            raise
+        if not _failures:
+            _failures.append(error)

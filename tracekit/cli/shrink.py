@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -15,11 +16,12 @@ from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.one_run import read_with_settings, run_options
 from tracekit.cli.output import emit
 from tracekit.cli.reading_options import BRIEF_READING
-from tracekit.cli.text import PROGRESS_DELAY_S, stages, width, writable
+from tracekit.cli.text import PROGRESS_DELAY_S, prepare_trace, stages, width
 lazy from tracekit.execution import Execution
 lazy from tracekit.explain.shrinking import Excerpt
 lazy from tracekit.explain.shrinking.excerpt import excerpt_of, format_of
 lazy from tracekit.registry import exports
+lazy from tracekit.trace.files.signature import Writer
 
 BRIEF = Brief(
     about=(
@@ -84,11 +86,12 @@ def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: An
     the smallest excerpt found so far.
     """
     export = exports()[format_of(Path(output))]
-    writable(output, "--output", export.kind)
+    writer = Writer("shrink", output, traces)
+    prepare_trace(writer, "--output", export.kind)
     trace, settings = read_with_settings(traces, options, output)
     with stages(PROGRESS_DELAY_S) as advance:
         excerpt = excerpt_of(Execution(trace, settings.options), settings, anonymize, advance)
-    excerpt.write(output)
+    replace(excerpt, trace=writer.sign(excerpt.trace)).write(output)
     emit(_summary(excerpt, output))
 
 

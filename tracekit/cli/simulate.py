@@ -11,9 +11,8 @@ from tracekit.base.usercode import names_file
 from tracekit.base.words import listed
 from tracekit.cli.completion import offer
 from tracekit.cli.output import emit
-from tracekit.cli.text import progress, status, writable
+from tracekit.cli.text import prepare_trace, progress, status
 from tracekit.errors import TracekitError
-from tracekit.trace.files import kinds
 lazy from tracekit.analysis.result import RunResult
 lazy from tracekit.api.own_protocols import choose_protocol
 lazy from tracekit.api.simulate import try_seeds
@@ -25,6 +24,7 @@ lazy from tracekit.protocols import (
     parse_faults,
     protocols,
 )
+lazy from tracekit.trace.files.signature import Writer
 lazy from tracekit.trace.parquet import write_parquet
 lazy from tracekit.trace.trace import Trace
 
@@ -251,7 +251,8 @@ def _run(
                 "formats"
             ),
         )
-    writable(output, "--output", kinds.PARQUET)
+    # The trace needs no signature, since it says which command repeats it.
+    prepare_trace(Writer("simulate", output), "--output")
 
     wanted = None if faults is None else parse_faults(faults)
     settings = {

@@ -24,7 +24,7 @@ from tracekit.base.ci_commands import defuse
 from tracekit.base.signals import handling
 from tracekit.base.threads import THREAD_BYTES, require_memory
 from tracekit.base.words import clean, parse_duration, parse_size
-from tracekit.cli.output import emit
+from tracekit.cli.output import emit, finish_despite_output
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice
 lazy from tracekit.base.statements import plain_of
@@ -35,8 +35,9 @@ lazy from tracekit.inputs.settings import Settings
 lazy from tracekit.inputs.whole.one_file import read_file
 lazy from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
 lazy from tracekit.inputs.whole.workers import watching_tasks
-lazy from tracekit.trace.files.kinds import FileKind
-lazy from tracekit.trace.files.output import is_device, require_replaceable
+lazy from tracekit.trace.files.kinds import PARQUET, FileKind
+lazy from tracekit.trace.files.output import is_device, require_replaceable, unused_name
+lazy from tracekit.trace.files.signature import Writer
 lazy from tracekit.trace.provenance.accounts import DRAFTED
 lazy from tracekit.trace.trace import Trace
 
@@ -367,6 +368,25 @@ def writable(path: str, option: str, kind: FileKind | None = None) -> None:
         raise TracekitError("TK109", "cannot write the file", at=at, found=obstacle, help=advice)
     if kind:
         require_replaceable(path, kind, option)
+
+
+def prepare_trace(writer: Writer, option: str, kind: FileKind | None = None) -> None:
+    """Does what `writable` does for a trace, which is in Parquet by default.
+
+    The command then writes it, whatever becomes of standard output.
+    """
+    writable(str(writer.output), option)
+    writer.require_own(option, kind or PARQUET)
+    finish_despite_output()
+
+
+def name_recording(stem: str, *endings: str) -> str:
+    """Returns a name for a recording that the user has not named. See `unused_name`."""
+    name = click.get_current_context().with_resource(unused_name(stem, *endings))
+    finish_despite_output()
+    if name != stem:
+        emit(f"note: {stem}{endings[0]} is taken, so this goes to {name}{endings[0]}", err=True)
+    return name + endings[0]
 
 
 class _NoPandas:

@@ -19,6 +19,7 @@ from tracekit.api.result import CheckFailed
 from tracekit.errors import TracekitError
 from tracekit.results import Verdict
 from tracekit.testing.recording import VARIABLE, Recording
+from tracekit.trace.files.signature import Writer
 from tracekit.trace.parquet import write_parquet
 
 __tracebackhide__ = True
@@ -87,13 +88,14 @@ def write_reports(item: pytest.Item, error: BaseException) -> None:
         try:
             path = _folder(item.config) / f"{name}.html"
             failure.result.write_html(path)
-            write_parquet(failure.result.execution.trace, path.with_suffix(".parquet"))
+            saved = path.with_suffix(".parquet")
+            write_parquet(Writer("pytest", saved).sign(failure.result.execution.trace), saved)
         except Exception as problem:
             # in a hook it would end the whole session, and hide the finding
             failure.add_note(f"\nThe HTML report could not be written: {problem}")
         else:
             item.user_properties.append(("tracekit-report", str(path)))
-            failure.add_note(f"\nHTML report: {path}\nThe run:     {path.with_suffix('.parquet')}")
+            failure.add_note(f"\nHTML report: {path}\nThe run:     {saved}")
 
 
 def _failures(error: BaseException) -> Iterator[CheckFailed]:

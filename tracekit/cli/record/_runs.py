@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import secrets
-import shutil
 import sys
 from collections import Counter
 from contextlib import redirect_stdout
@@ -20,14 +19,15 @@ from tracekit.base.words import count
 from tracekit.cli.output import emit
 from tracekit.cli.record._console import refuse, run_analyze, tally
 from tracekit.cli.record._recorded import Record, Recorded, folder_of_logs, record_and_save
-from tracekit.cli.text import avoid_pandas_import, style, writable
+from tracekit.cli.text import avoid_pandas_import, name_recording, prepare_trace, style
 from tracekit.record.clients import without_passwords
 from tracekit.record.history import History
 from tracekit.record.schedule import KILL_ALL, KILL_MAJORITY, ONE_WAY, PAUSE_CLIENT
 from tracekit.record.server_files import require_own_logs
 from tracekit.record.trial import Load
 from tracekit.trace.files import kinds
-from tracekit.trace.files.output import require_replaceable
+from tracekit.trace.files.output import unused_name, write_whole
+from tracekit.trace.files.signature import Writer
 from tracekit.trace.run import Run
 
 HOLDS = 0
@@ -95,6 +95,7 @@ class Runs:
     @classmethod
     def take_from(cls, options: dict[str, Any]) -> Runs:
         """Removes its own options from those of a command."""
+        options["output"] = options["output"] or name_recording("history", ".parquet", "-logs")
         return cls(**{one.name: options.pop(one.name) for one in fields(cls)})
 
     def carry_out(self, record: Record, run: Run, load: Load) -> int:
@@ -124,7 +125,7 @@ class Runs:
         if not self.output.endswith(".parquet"):
             advice = "use NAME.parquet, and convert it afterward with tracekit convert"
             raise refuse(f"-o {self.output}", "record can only write Parquet", advice)
-        writable(self.output, "-o", kinds.PARQUET)
+        prepare_trace(Writer("record", self.output), "-o")
         logs = folder_of_logs(self.output)
         if run.n and logs.is_file():
             raise refuse(
@@ -173,9 +174,11 @@ class Runs:
         emit("")
         code = run_analyze(recorded.inputs)
         if code not in VERDICTS:
-            copy = f"{self.output.removesuffix('.parquet')}-seed-{seed}.parquet"
-            require_replaceable(copy, kinds.PARQUET)
-            shutil.copyfile(self.output, copy)
+            contents = Path(self.output).read_bytes()
+            stem = f"{self.output.removesuffix('.parquet')}-seed-{seed}"
+            with unused_name(stem, ".parquet") as name:
+                copy = f"{name}.parquet"
+                write_whole(copy, lambda file: file.write(contents), kinds.PARQUET)
             emit(f"The undecided history is kept in {copy}.")
         return code
 

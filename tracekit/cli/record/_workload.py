@@ -122,9 +122,10 @@ def common_options(workloads: list[str]) -> list[click.Parameter]:
         option(
             "-o --output",
             click.Path(dir_okay=False),
-            "history.parquet",
+            None,
             "Write the history to this file, NAME.parquet. "
-            "The logs of started servers go to the folder NAME-logs.",
+            "The logs of started servers go to the folder NAME-logs. "
+            "Default: history.parquet, or history-2.parquet and so on if that is taken.",
         ),
         option(
             "--then",

@@ -8,9 +8,9 @@ from pathlib import Path
 import click
 
 from tracekit.base import shell
-from tracekit.cli.output import emit
+from tracekit.cli.output import emit, finish_despite_output
 from tracekit.cli.record._console import narrator, run_analyze
-from tracekit.cli.text import avoid_pandas_import, style, writable
+from tracekit.cli.text import avoid_pandas_import, name_recording, style, writable
 from tracekit.record import demos
 from tracekit.record.signals import interruptible, require_unix
 
@@ -23,7 +23,8 @@ from tracekit.record.signals import interruptible, require_unix
     type=click.Path(file_okay=False, writable=True),
     help=(
         "Write the recordings and HTML reports to this folder. "
-        "Default: the demo's name followed by -demo, such as etcd-demo."
+        "Default: the demo's name followed by -demo, such as etcd-demo, "
+        "with a number if that is taken."
     ),
 )
 def command(name: str, output: str | None) -> int:
@@ -39,7 +40,8 @@ def command(name: str, output: str | None) -> int:
     The exit code is 0 if every verdict is as expected, and 1 otherwise.
     """
     require_unix()
-    folder = Path(output or f"{name}-demo")
+    folder = Path(output or name_recording(f"{name}-demo", ""))
+    finish_despite_output()
     if not folder.is_dir():
         writable(str(folder), "-o")
         folder.mkdir()

@@ -12,13 +12,14 @@ import click
 from tracekit.base import shell
 from tracekit.base.words import count
 from tracekit.cli.output import emit
-from tracekit.cli.text import Seconds, read_one, status, writable
+from tracekit.cli.text import Seconds, name_recording, prepare_trace, read_one, status
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import ByFormat
 from tracekit.record.signals import interruptible
 from tracekit.trace.files import kinds
 lazy from tracekit.cli.analyze import command as analyze
 lazy from tracekit.record.otlp import Receiver
+lazy from tracekit.trace.files.signature import Writer
 lazy from tracekit.trace.parquet import write_parquet
 
 
@@ -44,10 +45,10 @@ Examples:
     "-o",
     "--output",
     type=click.Path(dir_okay=False),
-    default="spans.pb",
     help=(
         "Write the spans to this file, as OTLP protobuf, or as a trace if the name ends in "
-        ".parquet. Default: spans.pb. Log records go to NAME-logs.pb beside it."
+        ".parquet. Log records go to NAME-logs.pb beside it. "
+        "Default: spans.pb, or spans-2.pb and so on if that is taken."
     ),
 )
 @click.option(
@@ -55,14 +56,16 @@ Examples:
     type=click.Choice(["analyze"]),
     help="Analyze the spans after recording, and exit with the exit code of the analysis.",
 )
-def command(port: int, duration: float | None, output: str, then: str | None) -> int:
+def command(port: int, duration: float | None, output: str | None, then: str | None) -> int:
     """Receive spans and log records over OTLP/HTTP, as protobuf or JSON, from local programs."""
+    output = output or name_recording("spans", ".pb", "-logs.pb")
     if output.endswith((".json", ".jsonl", ".csv")):
         raise click.UsageError(
             "the output must be .pb or .parquet; use tracekit convert for other formats"
         )
     is_trace = output.endswith(".parquet")
-    writable(output, "--output", kinds.PARQUET if is_trace else kinds.OTLP_PROTOBUF)
+    writer = Writer("record", output)
+    prepare_trace(writer, "--output", kinds.PARQUET if is_trace else kinds.OTLP_PROTOBUF)
     received = Path(f"{output}.pb" if is_trace else output)
     if received != Path(output) and received.exists():
         raise click.UsageError(
@@ -81,7 +84,8 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
         )
     files = [output] if receiver.spans else []
     if files and received != Path(output):
-        write_parquet(read_one([str(received)], [ByFormat("otlp-protobuf")]), output)
+        trace = read_one([str(received)], [ByFormat("otlp-protobuf")])
+        write_parquet(writer.sign(trace), output)
         received.unlink()
     if receiver.log_records:
         files.append(str(receiver.logs_path))

@@ -9,9 +9,13 @@ same on any machine.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+
+lazy from tracekit.trace.files.signature import Writer
+lazy from tracekit.trace.parquet import write_parquet
+lazy from tracekit.trace.trace import Trace
 
 NAMES = ("etcd", "redis", "zookeeper", "pysyncobj", "postgres")
 
@@ -23,3 +27,10 @@ class Analysis:
     name: str
     arguments: Sequence[str | Path]
     violated: bool
+
+
+def prepare_to_save(path: Path) -> Callable[[Trace], None]:
+    """Returns a function that saves a recording. Raises TK305 first if it may not go there."""
+    writer = Writer("record", path)
+    writer.require_own()
+    return lambda trace: write_parquet(writer.sign(trace), path)

@@ -8,16 +8,13 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tracekit.record.clients import Target
-from tracekit.record.demos import Analysis
+from tracekit.record.demos import Analysis, prepare_to_save
 from tracekit.record.history import History
 from tracekit.record.load import running
 from tracekit.record.nemesis import Nemesis
 from tracekit.record.recording import name_nodes, sessions
 from tracekit.record.server_files import require_own_logs
 from tracekit.record.systems.etcd import SYSTEM, EtcdCluster
-from tracekit.trace.files import kinds
-from tracekit.trace.files.output import require_replaceable
-from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
 
 CLIENTS = 6
@@ -27,7 +24,7 @@ TIMEOUT = 1.0
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     """Writes the server logs, the write-ahead logs and the history to the folder."""
     path = folder / "history.parquet"
-    require_replaceable(path, kinds.PARQUET)
+    save = prepare_to_save(path)
     require_own_logs(folder, path)
 
     workload = SYSTEM.workloads["cas"]
@@ -47,7 +44,7 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
         for node in cluster.nodes:
             cluster.kill(node)
         files = [file for node in cluster.nodes for file in _keep_logs(cluster, node, folder)]
-    write_parquet(history.trace(), path)
+    save(history.trace())
     return [Analysis("failover", ["--join", *files, path], violated=False)]
 
 

@@ -15,11 +15,10 @@ from tracekit.record.clients import require
 from tracekit.record.cluster import WAIT_LIMIT_S
 from tracekit.record.databases.levels import claims
 from tracekit.record.databases.postgres import PostgresCluster
-from tracekit.record.demos import Analysis
+from tracekit.record.demos import Analysis, prepare_to_save
 from tracekit.record.history import History, Session
 from tracekit.record.transactions import Step, Transaction
 from tracekit.record.workloads import Outcome
-from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
@@ -48,8 +47,9 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
             ("write-skew", "repeatable-read", "serializable", "serializable"),
         ):
             allowed, prevented = (folder / f"{name}-{level}.parquet" for level in (weak, strong))
-            write_parquet(race(server.url, weak, name, say), allowed)
-            write_parquet(race(server.url, strong, name, say), prevented)
+            for level, path in ((weak, allowed), (strong, prevented)):
+                save = prepare_to_save(path)
+                save(race(server.url, level, name, say))
             analyses += [
                 Analysis(allowed.stem, [allowed], violated=False),
                 Analysis(name, [allowed, "--expect", forbidding], violated=True),

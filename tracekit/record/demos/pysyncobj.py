@@ -20,9 +20,8 @@ from xmlrpc.client import ServerProxy
 from tracekit.errors import TracekitError
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.cluster import Cluster
-from tracekit.record.demos import Analysis
+from tracekit.record.demos import Analysis, prepare_to_save
 from tracekit.trace.join import join
-from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
 
 BROKEN = "0.3.10"
@@ -35,10 +34,11 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     for version in (BROKEN, FIXED):
         library = release(version, say)
         path = folder / f"{version}.parquet"
+        save = prepare_to_save(path)
         say(f"starting 3 servers of PySyncObj {version}")
         with SyncObjCluster(library) as cluster:
             _change_leader_after_commit(cluster, say)
-            write_parquet(join([cluster.finish(node) for node in cluster.nodes]), path)
+            save(join([cluster.finish(node) for node in cluster.nodes]))
         analyses.append(Analysis(version, [path], violated=version == BROKEN))
     return analyses
 

@@ -10,12 +10,12 @@ from typing import Any
 
 from tracekit.record.clients import Target
 from tracekit.record.cluster import WAIT_LIMIT_S, Cluster
+from tracekit.record.demos import prepare_to_save
 from tracekit.record.history import History, Session
 from tracekit.record.nemesis import Nemesis
 from tracekit.record.recording import name_nodes
 from tracekit.record.systems import System
 from tracekit.record.workloads import Call
-from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
 
 
@@ -39,7 +39,8 @@ class Stage(ExitStack):
         )
         self._history.name_server = name_nodes(cluster)
         self.nemesis = Nemesis(cluster, self._history, say)
-        self.callback(lambda: write_parquet(self._history.trace(), path))
+        save = prepare_to_save(path)
+        self.callback(lambda: save(self._history.trace()))
 
     def client(self, name: str, node: str, **options: str) -> Callable[..., Any]:
         """Returns ``call(method, key, *arguments)``, which calls this node.

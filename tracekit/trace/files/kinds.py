@@ -1,8 +1,8 @@
 """Tells whether a file is an earlier output, which a new one of the same kind may replace.
 
 A shell turns ``--report *.parquet`` into ``--report a.parquet b.parquet``, so an output's name
-proves nothing. Its first bytes do. Where other programs log in a format that we write too, as
-Jepsen does, a pattern matches only our own layout. It must also match that of every release.
+proves nothing. Its first bytes do. Other programs write most of these formats too, so a pattern
+matches only our own layout. It must also match that of every release.
 """
 
 from __future__ import annotations
@@ -33,11 +33,17 @@ class FileKind(NamedTuple):
     start: bytes
     confirms: Callable[[Path], bool] | None = None
 
-    def includes(self, path: Path, head: bytes) -> bool:
-        """Whether the file with these first bytes is of this kind."""
-        if not re.match(self.start, head):
+    def includes(self, path: Path) -> bool:
+        """Whether a file is of this kind."""
+        if not re.match(self.start, read_head(path)):
             return False
         return self.confirms is None or self.confirms(path)
+
+
+def read_head(path: Path) -> bytes:
+    """Returns the first `HEAD` bytes of a file."""
+    with path.open("rb") as file:
+        return file.read(HEAD)
 
 
 def _has_trace_columns(path: Path) -> bool:
@@ -63,24 +69,33 @@ SHIVIZ = FileKind("an export for ShiViz", rb'[^\n]*\n[^\n]* \{"[^\n]*":\d+\}\n')
 JEPSEN = FileKind("an export for Jepsen", rb"\{:index 0, :process \d+, :type :invoke, .*:client ")
 OTLP_JSON = FileKind("an export of spans", rb'\{"resourceSpans":.*?"scopeSpans":\[\{"spans":')
 PERFETTO = FileKind("an export for Perfetto", rb'\{"displayTimeUnit":.*"name":"tracekit"')
-DOT = FileKind("a Graphviz graph", rb"(?:strict )?digraph\b")
-GRAPHML = FileKind("a GraphML graph", _XML + rb"<graphml\b")
-MERMAID = FileKind("a Mermaid diagram", rb"sequenceDiagram\b")
+DOT = FileKind("an export for Graphviz", rb"strict digraph\s+\{\s*node \[.*colorscheme=pastel1")
+GRAPHML = FileKind("an export in GraphML", _XML + rb'<graphml\b[\s\S]*attr\.name="event"')
+MERMAID = FileKind("an export for Mermaid", rb"sequenceDiagram\n(?:$| +participant p\d+ as )")
 OTLP_PROTOBUF = FileKind(
     "a recording in OTLP protobuf",
     # A request begins with two nested messages. The control character rules out blank lines.
     rb"(?s)\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12].{0,999}?[\x00-\x08\x10\x12]",
 )
 
-REPORT = FileKind("an HTML report", rb"(?i)\s*<(?:!doctype html|html)\b")
+REPORT = FileKind(
+    "an HTML report of tracekit's",
+    rb"(?s)<!doctype html>.*?<title>(?:tracekit report|[^<]* \xc2\xb7 tracekit)</title>",
+)
 ASSET = FileKind(
     "a style or script of tracekit's reports",
     rb'/\* Verdict colou?rs |"use strict";\n\(\(\) => \{\nconst modules |/\*\*\n\* plotly\.js ',
 )
 RESULT = FileKind("a JSON result", rb'\s*\{\s*"schema": ?"tracekit\.(?:results?|finding|stall)/')
-JUNIT = FileKind("a JUnit report", _XML + rb"<testsuites?\b")
-SARIF = FileKind("a SARIF report", rb'\s*\{\s*"\$schema": ?"[^"]*sarif')
-GITLAB = FileKind("a GitLab report", rb'\s*\[\s*(?:\]\s*$|\{\s*"check_name":)')
+JUNIT = FileKind("a JUnit report of tracekit's", _XML + rb'<testsuites [^>]*name="tracekit"')
+SARIF = FileKind(
+    "a SARIF report of tracekit's",
+    rb'(?s)\s*\{\s*"\$schema": ?"[^"]*sarif.*?"driver": ?\{\s*"name": ?"tracekit"',
+)
+GITLAB = FileKind(
+    "a GitLab report of tracekit's",
+    rb'\s*\[\s*(?:\]\s*$|\{\s*"check_name": ?"([^"]*)",\s*"description": ?"\1: )',
+)
 BASELINE = FileKind("a baseline", rb"", lambda path: b"tracekit.baseline/" in path.read_bytes())
 STATE = FileKind("a state of --follow", rb'\{"schema": ?"tracekit\.state/')
 
@@ -90,9 +105,9 @@ _RECOGNIZED = (
 )  # fmt: skip
 
 
-def describe_mismatch(path: Path, head: bytes, wanted: FileKind) -> str:
+def describe_mismatch(path: Path, wanted: FileKind) -> str:
     """Says what a file is, as far as that is known, and what it is not."""
     for kind in _RECOGNIZED:
-        if kind.includes(path, head):
+        if kind.includes(path):
             return f"{kind.name}, not {wanted.name}"
     return f"a file that is not {wanted.name}"

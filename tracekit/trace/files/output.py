@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import stat
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from itertools import count
 from pathlib import Path
 from typing import BinaryIO
 
+from tracekit.base.signals import handling
 from tracekit.errors import TracekitError
-lazy from tracekit.trace.files.kinds import HEAD, FileKind, describe_mismatch
+lazy from tracekit.trace.files.kinds import HEAD, FileKind, describe_mismatch, read_head
 
 _empty_streams: set[tuple[int, int]] = set()
 """The device and inode of each file that a shell has emptied for our standard output or error. With
@@ -58,21 +61,21 @@ def is_device(path: str | os.PathLike[str]) -> bool:
         return False
 
 
-def require_replaceable(path: str | os.PathLike[str], kind: FileKind, option: str = "") -> None:
+def require_replaceable(path: str | os.PathLike[str], kind: FileKind, option: str = "") -> bool:
     """Raises TracekitError TK305 if a file has contents that are not of some kind.
 
-    Call it before the work whose result the file would hold.
+    Call it before the work whose result the file would hold. Returns whether it has contents.
     """
     file = Path(path)
     try:
         if not file.is_file() or _was_emptied_for_us(file):
-            return
-        with file.open("rb") as contents:
-            head = contents.read(HEAD)
-        is_blank = len(head) < HEAD and not head.strip()
-        if is_blank or kind.includes(file, head):
-            return
-        found = describe_mismatch(file, head, kind)
+            return False
+        head = read_head(file)
+        if len(head) < HEAD and not head.strip():
+            return False
+        if kind.includes(file):
+            return True
+        found = describe_mismatch(file, kind)
     except OSError as error:
         raise unwritable("the file", path, error) from None
     raise TracekitError(
@@ -96,14 +99,53 @@ def _was_emptied_for_us(file: Path) -> bool:
 
 def _replace(target: Path, write: Callable[[BinaryIO], object]) -> None:
     partial = target.with_name(f"{target.name[:50]}.{os.urandom(4).hex()}.partial")
-    try:
+    with _removing(partial):
         with partial.open("xb") as file:
             with suppress(FileNotFoundError, PermissionError):  # some file systems have no modes
                 shutil.copymode(target, partial)
             write(file)
         partial.replace(target)
-    finally:
-        partial.unlink(missing_ok=True)
+
+
+@contextmanager
+def _removing(path: Path) -> Iterator[None]:
+    """Removes a file after the block, even if a signal ends the process within it."""
+
+    def remove_and_die(number: int) -> None:
+        path.unlink(missing_ok=True)
+        signal.signal(number, signal.SIG_DFL)
+        signal.raise_signal(number)
+
+    # A signal that has a handler ends the block with an exception, or not at all.
+    numbers = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
+    fatal = [number for number in numbers if signal.getsignal(number) == signal.SIG_DFL]
+    with handling(fatal, remove_and_die):
+        try:
+            yield
+        finally:
+            path.unlink(missing_ok=True)
+
+
+@contextmanager
+def unused_name(stem: str, *endings: str) -> Iterator[str]:
+    """Yields the first of ``stem``, ``stem-2`` and so on that no file has, with any of the endings.
+
+    A recording is saved when it ends. Until the block ends, a hidden file therefore keeps other
+    processes from choosing the same name.
+    """
+    for number in count(1):
+        name = Path(stem if number == 1 else f"{stem}-{number}")
+        reservation = name.with_name(f".{name.name}.reserved")
+        try:
+            reservation.touch(exist_ok=False)
+        except FileExistsError:
+            continue
+        except OSError as error:
+            raise unwritable("the recording", f"{name}{endings[0]}", error) from None
+        with _removing(reservation):
+            if not any(os.path.lexists(f"{name}{ending}") for ending in endings):
+                yield str(name)
+                return
 
 
 def unwritable(what: str, path: str | os.PathLike[str], error: OSError) -> TracekitError:

@@ -1,0 +1,141 @@
+"""Says in a trace which command wrote it, so that no other command replaces it.
+
+A shell turns ``convert -o *.parquet`` into ``convert -o a.parquet b.parquet``. Both files are
+traces, so their kind does not reveal the slip. The signature in a.parquet does:
+
+    simulate -o a.parquet             refused: another command wrote it
+    convert x.log -o a.parquet        refused: it was made from other inputs
+    convert b.parquet -o a.parquet    replaced: this is the same command again
+
+Readers drop the signature, since it is true of one file and not of its copies.
+"""
+
+import csv
+import hashlib
+import json
+import os
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import takewhile
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pyarrow.parquet as pq
+
+from tracekit.errors import TracekitError
+from tracekit.trace.files import kinds
+from tracekit.trace.files.output import require_replaceable
+from tracekit.trace.provenance.marks import EXCERPT, OWN_PROTOCOL, SIGNATURE
+from tracekit.trace.trace import Trace, csv_metadata_columns
+
+
+class Writer(NamedTuple):
+    """A command with the file that it is going to write, and its inputs as the user typed them."""
+
+    command: str
+    output: str | os.PathLike[str]
+    inputs: Sequence[str] = ()
+
+    def sign(self, trace: Trace) -> Trace:
+        """Returns the trace as this command stores it."""
+        signature = {"command": self.command}
+        if self.inputs:
+            signature["inputs"] = self._digest_inputs()
+        return replace(trace, run=trace.run.with_mark(SIGNATURE, signature))
+
+    def require_own(self, option: str = "", kind: kinds.FileKind = kinds.PARQUET) -> None:
+        """Raises TracekitError TK305 unless the output is new, or is one that it may replace."""
+        has_contents = require_replaceable(self.output, kind, option)
+        if has_contents and (objection := self._find_objection(kind)):
+            raise TracekitError(
+                "TK305",
+                "the output would overwrite another trace",
+                at=f"{option} {self.output}".lstrip(),
+                found=objection,
+                help="give the output another name, or delete that file if you do not need it",
+            )
+
+    def _find_objection(self, kind: kinds.FileKind) -> str:
+        output = Path(self.output)
+        alike = [path for path in map(Path, self.inputs) if _has_same_extension(path, output)]
+        if kind not in (kinds.PARQUET, kinds.JSONL, kinds.CSV):
+            # An export has no room for a signature, so only its neighbors can reveal a glob.
+            has_peer = any(path.is_file() and kind.includes(path) for path in alike)
+            return f"{kind.name}, as an input is" if has_peer else ""
+
+        try:
+            signature = _read_signature(output, kind)
+        except ValueError, LookupError, TypeError, AttributeError, RecursionError, csv.Error:
+            return "a trace whose metadata is missing or damaged"
+        if signature.command != self.command:
+            return f"a trace that is not marked as an output of tracekit {self.command}"
+
+        names = {Path(name).name for name in self.inputs}
+        has_same_inputs = signature.digest == self._digest_inputs() or signature.names == names
+        if alike and not has_same_inputs:
+            return "a trace that is not marked as made from these inputs"
+        return ""
+
+    def _digest_inputs(self) -> str:
+        """Identifies the inputs wherever their project is, without revealing their paths."""
+        folder = Path(self.output).absolute().parent
+        paths = {_as_seen_from(folder, name) for name in self.inputs}
+        return hashlib.sha256(os.fsencode("\0".join(sorted(paths)))).hexdigest()[:16]
+
+
+def _has_same_extension(path: Path, other: Path) -> bool:
+    return bool(path.suffix) and path.suffix.lower() == other.suffix.lower()
+
+
+def _as_seen_from(folder: Path, name: str) -> str:
+    path = Path(name).absolute()
+    if path.drive != folder.drive:  # On Windows, no relative path leads to another drive.
+        return name
+    return os.path.relpath(path, folder)
+
+
+class _Signature(NamedTuple):
+    """The command that wrote a file, and the digest or else the names of its inputs."""
+
+    command: str
+    digest: str | None = None
+    names: frozenset[str] | None = None
+
+
+def _read_signature(path: Path, kind: kinds.FileKind) -> _Signature:
+    """Returns a file's signature, or what its other metadata shows if it has none.
+
+    Simulated traces have none, and neither have the files of 0.6.0 and earlier.
+    """
+    metadata = _read_metadata(path, kind)
+    run = metadata.get("tracekit.run", {})
+    if SIGNATURE in run:
+        return _Signature(run[SIGNATURE]["command"], run[SIGNATURE].get("inputs"))
+    if EXCERPT in run:
+        return _Signature("shrink", names=frozenset([run[EXCERPT].get("original")]))
+
+    # `simulate` and `record` write only Parquet, and say how to repeat the run.
+    words = run.get("command", "").split()
+    if kind is kinds.PARQUET and words[:1] == ["tracekit"]:
+        return _Signature(words[1])
+    if kind is kinds.PARQUET and OWN_PROTOCOL in run:  # No command repeats a notebook's class.
+        return _Signature("simulate")
+    sources = [account["source"] for account in metadata.get("tracekit.accounts", ())]
+    return _Signature("convert", names=frozenset(Path(source).name for source in sources))
+
+
+def _read_metadata(path: Path, kind: kinds.FileKind) -> Any:
+    """Reads no events, because the file may be large."""
+    if kind is kinds.PARQUET:
+        with path.open("rb") as file:
+            stored = pq.read_schema(file).metadata
+        return {
+            "tracekit.run": json.loads(stored[b"tracekit.run"]),
+            "tracekit.accounts": json.loads(stored.get(b"tracekit.accounts", "[]")),
+        }
+    with path.open(encoding="utf-8", newline="") as lines:
+        if kind is kinds.JSONL:
+            return json.loads(lines.readline())
+        row = next(csv.DictReader(lines), {})
+    pieces = takewhile(bool, map(row.get, csv_metadata_columns()))
+    return json.loads("".join(map(str, pieces)) or "{}")
