@@ -11,7 +11,7 @@ from tests.support.case_manifests import FOLDERS
 from tracekit.cli import analyze
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import unused_name
-from tracekit.trace.files.signature import Writer
+from tracekit.trace.origins.stamp import Writer
 
 SAMPLE = "history-stale-read"
 RECORD = "record sqlite --clients 1 --duration 200ms"
@@ -135,7 +135,7 @@ def test_no_command_replaces_a_trace_with_damaged_metadata(run, tmp_path):
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("ending", KINDS)
-def test_the_signature_is_not_part_of_the_run(ending, tracekit, tmp_path):
+def test_the_stamp_is_not_part_of_the_run(ending, tracekit, tmp_path):
     tracekit("convert", SAMPLE, "-o", f"run{ending}")
     assert library.read_trace(tmp_path / f"run{ending}").run.other == {}
 

@@ -31,7 +31,7 @@ lazy from tracekit.inputs.recognize.detection import own_reader
 lazy from tracekit.order.global_states.selection import events_where
 lazy from tracekit.report.lanes import neighbourhood
 lazy from tracekit.trace.damage.repetitions import declare_repeats
-lazy from tracekit.trace.files.signature import Writer
+lazy from tracekit.trace.origins.stamp import Writer
 lazy from tracekit.trace.trace import Trace
 
 
@@ -153,7 +153,7 @@ def command(
             left_out = export.window(trace, Path(output), rows)
             events = f"{len(rows):,} of {events}"
         else:
-            left_out = export.write(writer.sign(trace), Path(output))
+            left_out = export.write(writer.stamp(trace), Path(output))
 
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""
     emit(clean(f"{output}   {events}{aside}"))

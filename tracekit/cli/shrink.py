@@ -21,7 +21,7 @@ lazy from tracekit.execution import Execution
 lazy from tracekit.explain.shrinking import Excerpt
 lazy from tracekit.explain.shrinking.excerpt import excerpt_of, format_of
 lazy from tracekit.registry import exports
-lazy from tracekit.trace.files.signature import Writer
+lazy from tracekit.trace.origins.stamp import Writer
 
 BRIEF = Brief(
     about=(
@@ -91,7 +91,7 @@ def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: An
     trace, settings = read_with_settings(traces, options, output)
     with stages(PROGRESS_DELAY_S) as advance:
         excerpt = excerpt_of(Execution(trace, settings.options), settings, anonymize, advance)
-    replace(excerpt, trace=writer.sign(excerpt.trace)).write(output)
+    replace(excerpt, trace=writer.stamp(excerpt.trace)).write(output)
     emit(_summary(excerpt, output))
 
 

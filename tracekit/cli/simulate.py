@@ -24,7 +24,7 @@ lazy from tracekit.protocols import (
     parse_faults,
     protocols,
 )
-lazy from tracekit.trace.files.signature import Writer
+lazy from tracekit.trace.origins.stamp import Writer
 lazy from tracekit.trace.parquet import write_parquet
 lazy from tracekit.trace.trace import Trace
 
@@ -251,7 +251,7 @@ def _run(
                 "formats"
             ),
         )
-    # The trace needs no signature, since it says which command repeats it.
+    # The trace needs no stamp, since it says which command repeats it.
     prepare_trace(Writer("simulate", output), "--output")
 
     wanted = None if faults is None else parse_faults(faults)

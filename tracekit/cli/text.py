@@ -37,7 +37,7 @@ lazy from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
 lazy from tracekit.inputs.whole.workers import watching_tasks
 lazy from tracekit.trace.files.kinds import PARQUET, FileKind
 lazy from tracekit.trace.files.output import is_device, require_replaceable, unused_name
-lazy from tracekit.trace.files.signature import Writer
+lazy from tracekit.trace.origins.stamp import Writer
 lazy from tracekit.trace.provenance.accounts import DRAFTED
 lazy from tracekit.trace.trace import Trace
 

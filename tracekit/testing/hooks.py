@@ -19,7 +19,7 @@ from tracekit.api.result import CheckFailed
 from tracekit.errors import TracekitError
 from tracekit.results import Verdict
 from tracekit.testing.recording import VARIABLE, Recording
-from tracekit.trace.files.signature import Writer
+from tracekit.trace.origins.stamp import Writer
 from tracekit.trace.parquet import write_parquet
 
 __tracebackhide__ = True
@@ -89,7 +89,7 @@ def write_reports(item: pytest.Item, error: BaseException) -> None:
             path = _folder(item.config) / f"{name}.html"
             failure.result.write_html(path)
             saved = path.with_suffix(".parquet")
-            write_parquet(Writer("pytest", saved).sign(failure.result.execution.trace), saved)
+            write_parquet(Writer("pytest", saved).stamp(failure.result.execution.trace), saved)
         except Exception as problem:
             # in a hook it would end the whole session, and hide the finding
             failure.add_note(f"\nThe HTML report could not be written: {problem}")

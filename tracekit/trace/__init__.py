@@ -3,7 +3,7 @@
     trace.py      the events of one run, in the arrays of `columns.py`
     run.py        what a trace declares about its run
     provenance/   what its reader used, skipped and guessed
-    origins/      the test, excerpt or logs that it comes from
+    origins/      the command, test, excerpt or logs that it comes from
     values/       fields that need decoding
     damage/       torn, repeated and emptied lines
 

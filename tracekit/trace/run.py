@@ -13,7 +13,7 @@ from tracekit.base.immutable import public_value
 from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.base.statements import Statement, Why, facts_of
 from tracekit.errors import TracekitError
-from tracekit.trace.provenance.marks import DESCRIBED, PRINTED, SIGNATURE, Marks
+from tracekit.trace.provenance.marks import DESCRIBED, PRINTED, STAMP, Marks
 lazy from tracekit.trace.provenance.stored_sentences import load_question
 
 SUBJECTS = "subjects"
@@ -219,7 +219,7 @@ class Run:
                 )
             known[entry.name] = tuple(value) if isinstance(value, list) else value
 
-        raw.pop(SIGNATURE, None)  # It is about the file, and would be untrue of a copy.
+        raw.pop(STAMP, None)  # It is about the file, and would be untrue of a copy.
         subjects = raw.pop(STORED_SUBJECTS, None)
         if not isinstance(subjects, dict) or not all(map(_is_texts, subjects.values())):
             subjects = {}

@@ -177,7 +177,7 @@ def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source)
         "x << (y & 31)",
         "1 << (y & 47)",
         "-x",
-        "~x",
+        "not x" if dtype == "?" else "~x",  # Kernels may not invert a truth value with `~`.
         "abs(x)",
         "x // (y | 1)",
     ]

@@ -24,7 +24,7 @@ from tracekit.trace.parquet import Progress
 from tracekit.trace.provenance.accounts import DRAFTED, has_other_lines
 from tracekit.trace.provenance.fingerprints import take_fingerprint
 from tracekit.trace.trace import Trace, require_trace
-lazy from tracekit.trace.files.signature import Writer
+lazy from tracekit.trace.origins.stamp import Writer
 
 if TYPE_CHECKING:
     from tracekit.inputs.whole.python_values import DataFrameLike, Source
@@ -163,7 +163,7 @@ def write_parquet(trace: Trace | DataFrameLike, path: str | os.PathLike[str]) ->
     if hasattr(trace, "__arrow_c_stream__"):
         trace = read_trace(trace)
     require_trace(trace, "write_parquet")
-    parquet.write_parquet(Writer("write_parquet", path).sign(keep_doubts(trace)), path)
+    parquet.write_parquet(Writer("write_parquet", path).stamp(keep_doubts(trace)), path)
 
 
 def keep_doubts(trace: Trace) -> Trace:

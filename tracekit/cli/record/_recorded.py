@@ -15,7 +15,7 @@ from tracekit.errors import TracekitError
 from tracekit.record.history import History
 from tracekit.record.server_files import ServerFiles
 from tracekit.record.signals import interruptible
-from tracekit.trace.files.signature import Writer
+from tracekit.trace.origins.stamp import Writer
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
 lazy from tracekit.cli.record._following import showing_violations
@@ -79,7 +79,7 @@ def record_and_save(record: Record, run: Run, output: str, *, follow: bool) -> R
 def _save(history: History, files: ServerFiles, output: str) -> None:
     if not history.outcomes:
         return
-    write_parquet(Writer("record", output).sign(history.trace()), output)
+    write_parquet(Writer("record", output).stamp(history.trace()), output)
     emit(f"{output}   {tally(history.outcomes)}")
     for error, times in history.errors.copy().most_common(5):
         emit(f"  {times:>6,} x {clean(error)}")

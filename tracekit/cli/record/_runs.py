@@ -27,7 +27,7 @@ from tracekit.record.server_files import require_own_logs
 from tracekit.record.trial import Load
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import unused_name, write_whole
-from tracekit.trace.files.signature import Writer
+from tracekit.trace.origins.stamp import Writer
 from tracekit.trace.run import Run
 
 HOLDS = 0

@@ -19,7 +19,7 @@ from tracekit.record.signals import interruptible
 from tracekit.trace.files import kinds
 lazy from tracekit.cli.analyze import command as analyze
 lazy from tracekit.record.otlp import Receiver
-lazy from tracekit.trace.files.signature import Writer
+lazy from tracekit.trace.origins.stamp import Writer
 lazy from tracekit.trace.parquet import write_parquet
 
 
@@ -85,7 +85,7 @@ def command(port: int, duration: float | None, output: str | None, then: str | N
     files = [output] if receiver.spans else []
     if files and received != Path(output):
         trace = read_one([str(received)], [ByFormat("otlp-protobuf")])
-        write_parquet(writer.sign(trace), output)
+        write_parquet(writer.stamp(trace), output)
         received.unlink()
     if receiver.log_records:
         files.append(str(receiver.logs_path))

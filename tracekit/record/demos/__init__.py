@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-lazy from tracekit.trace.files.signature import Writer
+lazy from tracekit.trace.origins.stamp import Writer
 lazy from tracekit.trace.parquet import write_parquet
 lazy from tracekit.trace.trace import Trace
 
@@ -33,4 +33,4 @@ def prepare_to_save(path: Path) -> Callable[[Trace], None]:
     """Returns a function that saves a recording. Raises TK305 first if it may not go there."""
     writer = Writer("record", path)
     writer.require_own()
-    return lambda trace: write_parquet(writer.sign(trace), path)
+    return lambda trace: write_parquet(writer.stamp(trace), path)

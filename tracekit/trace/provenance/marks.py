@@ -23,7 +23,7 @@ OWN_PROTOCOL = "tracekit.own_protocol"
 PRINTED = "printed"
 SAMPLED = "sampled"
 SEVERAL_TESTS = "tracekit.tests"
-SIGNATURE = "tracekit.written_by"
+STAMP = "tracekit.written_by"
 TEST = "tracekit.test"
 UNLINKED = "tracekit.unlinked"
 

@@ -1,13 +1,13 @@
 """Says in a trace which command wrote it, so that no other command replaces it.
 
 A shell turns ``convert -o *.parquet`` into ``convert -o a.parquet b.parquet``. Both files are
-traces, so their kind does not reveal the slip. The signature in a.parquet does:
+traces, so their kind does not reveal the slip. The stamp in a.parquet does:
 
     simulate -o a.parquet             refused: another command wrote it
     convert x.log -o a.parquet        refused: it was made from other inputs
     convert b.parquet -o a.parquet    replaced: this is the same command again
 
-Readers drop the signature, since it is true of one file and not of its copies.
+Readers drop the stamp, since it is true of one file and not of its copies.
 """
 
 import csv
@@ -25,7 +25,7 @@ import pyarrow.parquet as pq
 from tracekit.errors import TracekitError
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import require_replaceable
-from tracekit.trace.provenance.marks import EXCERPT, OWN_PROTOCOL, SIGNATURE
+from tracekit.trace.provenance.marks import EXCERPT, OWN_PROTOCOL, STAMP
 from tracekit.trace.trace import Trace, csv_metadata_columns
 
 
@@ -36,12 +36,12 @@ class Writer(NamedTuple):
     output: str | os.PathLike[str]
     inputs: Sequence[str] = ()
 
-    def sign(self, trace: Trace) -> Trace:
+    def stamp(self, trace: Trace) -> Trace:
         """Returns the trace as this command stores it."""
-        signature = {"command": self.command}
+        stamp = {"command": self.command}
         if self.inputs:
-            signature["inputs"] = self._digest_inputs()
-        return replace(trace, run=trace.run.with_mark(SIGNATURE, signature))
+            stamp["inputs"] = self._digest_inputs()
+        return replace(trace, run=trace.run.with_mark(STAMP, stamp))
 
     def require_own(self, option: str = "", kind: kinds.FileKind = kinds.PARQUET) -> None:
         """Raises TracekitError TK305 unless the output is new, or is one that it may replace."""
@@ -59,19 +59,19 @@ class Writer(NamedTuple):
         output = Path(self.output)
         alike = [path for path in map(Path, self.inputs) if _has_same_extension(path, output)]
         if kind not in (kinds.PARQUET, kinds.JSONL, kinds.CSV):
-            # An export has no room for a signature, so only its neighbors can reveal a glob.
+            # An export has no room for a stamp, so only its neighbors can reveal a glob.
             has_peer = any(path.is_file() and kind.includes(path) for path in alike)
             return f"{kind.name}, as an input is" if has_peer else ""
 
         try:
-            signature = _read_signature(output, kind)
+            stamp = _read_stamp(output, kind)
         except ValueError, LookupError, TypeError, AttributeError, RecursionError, csv.Error:
             return "a trace whose metadata is missing or damaged"
-        if signature.command != self.command:
+        if stamp.command != self.command:
             return f"a trace that is not marked as an output of tracekit {self.command}"
 
         names = {Path(name).name for name in self.inputs}
-        has_same_inputs = signature.digest == self._digest_inputs() or signature.names == names
+        has_same_inputs = stamp.digest == self._digest_inputs() or stamp.names == names
         if alike and not has_same_inputs:
             return "a trace that is not marked as made from these inputs"
         return ""
@@ -94,7 +94,7 @@ def _as_seen_from(folder: Path, name: str) -> str:
     return os.path.relpath(path, folder)
 
 
-class _Signature(NamedTuple):
+class _Stamp(NamedTuple):
     """The command that wrote a file, and the digest or else the names of its inputs."""
 
     command: str
@@ -102,26 +102,26 @@ class _Signature(NamedTuple):
     names: frozenset[str] | None = None
 
 
-def _read_signature(path: Path, kind: kinds.FileKind) -> _Signature:
-    """Returns a file's signature, or what its other metadata shows if it has none.
+def _read_stamp(path: Path, kind: kinds.FileKind) -> _Stamp:
+    """Returns a file's stamp, or what its other metadata shows if it has none.
 
     Simulated traces have none, and neither have the files of 0.6.0 and earlier.
     """
     metadata = _read_metadata(path, kind)
     run = metadata.get("tracekit.run", {})
-    if SIGNATURE in run:
-        return _Signature(run[SIGNATURE]["command"], run[SIGNATURE].get("inputs"))
+    if STAMP in run:
+        return _Stamp(run[STAMP]["command"], run[STAMP].get("inputs"))
     if EXCERPT in run:
-        return _Signature("shrink", names=frozenset([run[EXCERPT].get("original")]))
+        return _Stamp("shrink", names=frozenset([run[EXCERPT].get("original")]))
 
     # `simulate` and `record` write only Parquet, and say how to repeat the run.
     words = run.get("command", "").split()
     if kind is kinds.PARQUET and words[:1] == ["tracekit"]:
-        return _Signature(words[1])
+        return _Stamp(words[1])
     if kind is kinds.PARQUET and OWN_PROTOCOL in run:  # No command repeats a notebook's class.
-        return _Signature("simulate")
+        return _Stamp("simulate")
     sources = [account["source"] for account in metadata.get("tracekit.accounts", ())]
-    return _Signature("convert", names=frozenset(Path(source).name for source in sources))
+    return _Stamp("convert", names=frozenset(Path(source).name for source in sources))
 
 
 def _read_metadata(path: Path, kind: kinds.FileKind) -> Any:
