@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pyarrow.parquet as pq
@@ -69,7 +70,7 @@ class TestJoining:
         assert tracekit("convert", name, "-o", "again.parquet").returncode == 0
         first, again = (pq.read_table(logs / f"{which}.parquet") for which in ("run", "again"))
         if "json" in name:
-            assert again.equals(first) and again.schema.metadata == first.schema.metadata
+            assert again.equals(first) and without_digest(again) == without_digest(first)
         assert len(again) == len(first)
         assert tracekit("analyze", "again.parquet").returncode == 0
 
@@ -77,6 +78,13 @@ class TestJoining:
     def test_the_to_option_overrides_the_file_extension(self, tracekit: Run, logs: Path) -> None:
         assert tracekit("convert", "n1.jsonl", "--to", "shiviz", "-o", "run.csv").returncode == 0
         assert (logs / "run.csv").read_text().startswith("send request n1:0 n2\nn1 {")
+
+
+def without_digest(table):
+    """The metadata, apart from the digest of the inputs from which the file itself was made."""
+    metadata = table.schema.metadata
+    digest = json.loads(metadata[b"tracekit.run"])["tracekit.written_by"]["inputs"].encode()
+    return {key: value.replace(digest, b"") for key, value in metadata.items()}
 
 
 @pytest.mark.usefixtures("logs")

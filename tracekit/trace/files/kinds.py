@@ -70,7 +70,10 @@ JEPSEN = FileKind("an export for Jepsen", rb"\{:index 0, :process \d+, :type :in
 OTLP_JSON = FileKind("an export of spans", rb'\{"resourceSpans":.*?"scopeSpans":\[\{"spans":')
 PERFETTO = FileKind("an export for Perfetto", rb'\{"displayTimeUnit":.*"name":"tracekit"')
 DOT = FileKind("an export for Graphviz", rb"strict digraph\s+\{\s*node \[.*colorscheme=pastel1")
-GRAPHML = FileKind("an export in GraphML", _XML + rb'<graphml\b[\s\S]*attr\.name="event"')
+GRAPHML = FileKind(
+    "an export in GraphML",
+    _XML + rb'<graphml\b[^>]*>\s*(?:<graph [^>]*/>|[\s\S]*attr\.name="event")',  # It may be empty.
+)
 MERMAID = FileKind("an export for Mermaid", rb"sequenceDiagram\n(?:$| +participant p\d+ as )")
 OTLP_PROTOBUF = FileKind(
     "a recording in OTLP protobuf",
