@@ -22,6 +22,7 @@ from functools import partial
 
 from reference_impls.runtime.faults import FAULTS
 from reference_impls.runtime.schedule import draw_faults
+from tracekit.base.usercode import safe_child_imports
 from tracekit.protocols import NETWORKS, Protocol, Simulation, protocols
 from tracekit.trace.run import PROGRESS
 
@@ -75,7 +76,7 @@ def _sweep(name: str, arguments: argparse.Namespace) -> int:
     verdicts: Counter[str] = Counter()
     events = 0
     began = time.perf_counter()
-    with ProcessPoolExecutor(arguments.jobs) as pool:
+    with safe_child_imports(), ProcessPoolExecutor(arguments.jobs) as pool:
         map_runs = map if arguments.jobs == 1 else pool.map
         runs = map_runs(partial(judge, name), simulations)
         for simulation, (count, verdict, violated, unknown) in zip(simulations, runs, strict=True):

@@ -15,7 +15,7 @@ from typing import TextIO
 import click
 
 from docs.generate.anomalies import EXAMPLES, ROOT, Row, read_rows
-from tracekit.base.processes import python_environment
+from tracekit.base.usercode import python_environment
 
 ROWS = read_rows()
 REPRODUCED = "reproduced"

@@ -116,12 +116,6 @@ class Child(subprocess.Popen[bytes]):
         return orphans
 
 
-def python_environment() -> dict[str, str]:
-    """Returns an environment in which a Python child finds the same modules as this process."""
-    folders = map(os.path.abspath, sys.path)
-    return {**os.environ, "PYTHONPATH": os.pathsep.join(folders)}
-
-
 @cache
 def _find_setpriv() -> str | None:
     """Returns the path of ``setpriv`` if it can set a parent-death signal. Not all versions can."""

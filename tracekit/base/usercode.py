@@ -1,17 +1,21 @@
 """Loads a user's Python file, named as ``file.py`` or ``file.py:NAME``.
 
-The file holds a model, monitors, or a client.
+The file holds a model, monitors, or a client. No other code of the user's runs, here or in a child.
 """
 
 from __future__ import annotations
 
+import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from functools import cache
 from itertools import count
 from pathlib import Path
 from types import ModuleType
 from typing import Any
+
+from tracekit.base.shipped import PACKAGE
 
 _numbers = count(1)
 _folders: list[Path] = []
@@ -49,6 +53,32 @@ def load_file(file: str) -> Mapping[str, Any]:
     """
     path = Path(file).resolve()
     return _run(path, path.read_bytes())
+
+
+def python_environment() -> dict[str, str]:
+    """Returns an environment in which ``python -P`` finds the same packages as this process.
+
+    It lacks the current folder and those of users' files, whose ``sitecustomize.py`` would run.
+    """
+    folders = [entry for entry in sys.path if entry and Path(entry) not in _folders]
+    search_path = map(os.path.abspath, [*folders, PACKAGE.parent])
+    return {**os.environ, "PYTHONPATH": os.pathsep.join(search_path)}
+
+
+@contextmanager
+def safe_child_imports() -> Iterator[None]:
+    """Keeps the current folder off the path of the children of `multiprocessing`.
+
+    They start with ``python -c``, and take no options.
+    """
+    before = os.environ.get("PYTHONSAFEPATH")
+    os.environ["PYTHONSAFEPATH"] = "1"
+    try:
+        yield
+    finally:
+        del os.environ["PYTHONSAFEPATH"]
+        if before is not None:
+            os.environ["PYTHONSAFEPATH"] = before
 
 
 @cache

@@ -16,7 +16,8 @@ from functools import partial
 from multiprocessing import connection
 from typing import Any
 
-from tracekit.base.processes import Child, python_environment
+from tracekit.base.processes import Child
+from tracekit.base.usercode import python_environment
 from tracekit.errors import TracekitError
 from tracekit.record.calling import Caller
 from tracekit.record.clients import Target

@@ -15,7 +15,8 @@ from pathlib import Path
 
 from reference_impls.runtime.tcp.node import Job, clock, journal_of, log_of
 from reference_impls.runtime.tcp.storage import roll_back
-from tracekit.base.processes import Child, python_environment
+from tracekit.base.processes import Child
+from tracekit.base.usercode import python_environment
 from tracekit.errors import TracekitError
 from tracekit.trace.recorder import Recorder
 

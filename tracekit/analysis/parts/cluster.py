@@ -21,6 +21,7 @@ from tracekit.base import installation
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import BASE, MINIMUM, keep_freed, set_limit
 from tracekit.base.threads import Task
+from tracekit.base.usercode import safe_child_imports
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
 
@@ -203,6 +204,7 @@ def _local(workers: int) -> Iterator[Any]:
     from distributed import LocalCluster
 
     with (
+        safe_child_imports(),
         dask.config.set(WAIT_FOR_RESTARTS),
         LocalCluster(
             n_workers=workers,

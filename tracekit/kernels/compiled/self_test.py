@@ -5,7 +5,6 @@ If LLVM does not work there, it may end the process instead of raising an error.
 
 from __future__ import annotations
 
-import os
 import sys
 from types import FunctionType
 from typing import Any, cast
@@ -13,6 +12,7 @@ from typing import Any, cast
 import llvmlite
 import numpy as np
 
+from tracekit.base.usercode import python_environment
 from tracekit.kernels.compiled import cache, compiler, machine_code
 from tracekit.kernels.compiled.signatures import signature
 
@@ -34,11 +34,9 @@ def require_working() -> None:
     if cache.read(name) is None:
         import subprocess
 
-        # The child imports what this process would, and nothing from the current folder.
         command = [sys.executable, "-P", "-m", __name__]
-        environment = os.environ | {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
         done = subprocess.run(
-            command, input=b"", capture_output=True, env=environment, timeout=TIMEOUT_S
+            command, input=b"", capture_output=True, env=python_environment(), timeout=TIMEOUT_S
         )
         if done.returncode or not done.stdout.rstrip().endswith(b"passed"):
             lines = done.stderr.decode(errors="replace").strip().splitlines()

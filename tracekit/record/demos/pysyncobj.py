@@ -69,7 +69,7 @@ class SyncObjCluster(Cluster):
     def command(self, node: str) -> list[str]:
         members = [f"{member}={self.address(member, 'peer')}" for member in self.nodes]
         arguments = [str(self._library), node, str(self.port(node, "client")), *members]
-        return [sys.executable, "-m", f"{__package__}.pysyncobj_node", *arguments]
+        return [sys.executable, "-P", "-m", f"{__package__}.pysyncobj_node", *arguments]
 
     def is_ready(self, node: str) -> bool:
         # both ends must step to connect
@@ -116,7 +116,7 @@ def release(version: str, say: Callable[[str], None]) -> Path:
     with tempfile.TemporaryDirectory(dir=cache) as partial:
         install = ["pip", "install", "--no-deps", f"pysyncobj=={version}", "--target"]
         pip = subprocess.run(
-            [sys.executable, "-m", *install, f"{partial}/new"], capture_output=True, text=True
+            [sys.executable, "-P", "-m", *install, f"{partial}/new"], capture_output=True, text=True
         )
         if pip.returncode:
             raise TracekitError(
