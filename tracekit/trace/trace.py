@@ -158,8 +158,15 @@ class SetAside:
     @property
     def place_with_value(self) -> str:
         """The place, followed by the value if a mapping lacks it, as in ``a.log:2 with "done"``."""
-        is_unlisted = fnmatchcase(self.reason, UNLISTED_VALUE)
-        return f'{self.place} with "{self.text}"' if is_unlisted and self.text else self.place
+        return f'{self.place} with "{self._shown_text}"' if self._shown_text else self.place
+
+    @property
+    def _shown_text(self) -> str:
+        return self.text if fnmatchcase(self.reason, UNLISTED_VALUE) else ""
+
+    def to_json(self) -> dict[str, Any]:
+        """What is stored of it. Text that the terminal does not show may hold secrets."""
+        return {**vars(self), "text": self._shown_text}
 
 
 @immutable_value
@@ -807,10 +814,7 @@ def metadata_of(trace: Trace) -> dict[str, str]:
         ROW_COUNT: str(len(trace)),
     }
     if trace.set_aside.count:
-        first = [
-            {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field}
-            for s in trace.set_aside.first
-        ]
+        first = [entry.to_json() for entry in trace.set_aside.first]
         metadata["tracekit.set_aside"] = _json(
             {"counts": dict(trace.set_aside.counts), "first": first}
         )
