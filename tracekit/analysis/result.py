@@ -8,18 +8,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import KW_ONLY, asdict, field, replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from tracekit.analysis.stall import Outage, Stall
+from tracekit.analysis.stall import Outage, Stall, choose_main, choose_shown, without_text
 from tracekit.analysis.verdicts.strength import OperationCount, RuleCount, count_rules
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
+from tracekit.inputs.find.samples import find_sample
 from tracekit.results import CheckResult, Verdict, Violation, codes_json
 from tracekit.trace.origins.runner_tests import RunnerTest
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import guesses_among
-from tracekit.trace.provenance.skip_codes import count_by_code, skip_code
+from tracekit.trace.provenance.skip_codes import count_by_code
+from tracekit.trace.run import PROGRESS
+from tracekit.trace.trace import SetAside
 
 if TYPE_CHECKING:
     from tracekit.analysis.ids.model import IdSummary
@@ -53,14 +57,25 @@ class TraceSummary:
     """The test that the run comes from, if its log is the output of ``go test``."""
 
     @property
+    def public_path(self) -> str:
+        """The path, or a sample's name, since its path tells where tracekit is installed."""
+        name = Path(self.path).stem
+        return (
+            name
+            if Path(self.path).is_absolute() and Path(self.path) == find_sample(name)
+            else self.path
+        )
+
+    @property
     def set_aside_codes(self) -> dict[str, int]:
         """The numbers of `set_aside_counts`, by the stable code of each reason."""
         return count_by_code(self.set_aside_counts)
 
     def to_json(self) -> dict[str, Any]:
         """The trace's part of the JSON contract."""
+        skipped = [SetAside(**entry) for entry in self.set_aside_first]
         return {
-            "path": self.path,
+            "path": self.public_path,
             "digest": self.digest,
             "events": self.events,
             "processes": list(self.processes),
@@ -70,9 +85,7 @@ class TraceSummary:
                 "count": self.set_aside,
                 "reasons": dict(self.set_aside_counts),
                 "codes": self.set_aside_codes,
-                "first": [
-                    {**entry, "code": skip_code(entry["reason"])} for entry in self.set_aside_first
-                ],
+                "first": [{**entry.to_json(), "code": entry.code} for entry in skipped],
             },
         }
 
@@ -204,6 +217,10 @@ class RunResult:
 
     def to_json(self) -> dict[str, Any]:
         """The result as the JSON contract ``tracekit.result/1``."""
+        # Lines that the terminal does not quote may hold secrets.
+        stall = without_text(self.stall) if self.stall and is_stall_guessed(self) else self.stall
+        told = choose_main(shown) if (shown := choose_shown(self.outages)) else None
+        outages = [one if one is told else without_text(one) for one in self.outages]
         return {
             "schema": "tracekit.result/1",
             "tool": self.tool,
@@ -226,9 +243,17 @@ class RunResult:
                 "rules": [asdict(rules) for rules in self.rule_counts],
                 "operations": self.operation_count and asdict(self.operation_count),
             },
-            "stall": self.stall and self.stall.to_json(),
-            "outages": [outage.to_json() for outage in self.outages],
+            "stall": stall and stall.to_json(),
+            "outages": [outage.to_json() for outage in outages],
             "last_errors": self.log_summary.list_last_errors() if self.log_summary else [],
             **({"ids": self.ids.to_json()} if self.ids else {}),
             "checks": [c.to_json() for c in self.checks],
         }
+
+
+def is_stall_guessed(result: RunResult) -> bool:
+    """Whether only a draft of prose sees the wait. It may have missed the wait's end."""
+    stall = result.stall
+    if stall is None or not result.trace.is_drafted_prose or PROGRESS in result:
+        return False
+    return not stall.is_stuck and stall.kind != "leader-churn"

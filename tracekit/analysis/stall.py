@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import KW_ONLY, asdict
+from dataclasses import KW_ONLY, asdict, replace
 from enum import StrEnum
 from typing import Any
 
@@ -210,6 +210,11 @@ def choose_main(outages: Sequence[Outage]) -> Outage:
     return max(
         outages, key=lambda one: (bool(one.notes or one.quotes), one.is_open, one.duration_ns)
     )
+
+
+def without_text[Story: (Stall, Outage)](story: Story) -> Story:
+    """Returns a story whose quotes have only their places and counts."""
+    return replace(story, quotes=tuple(replace(quote, text="") for quote in story.quotes))
 
 
 def _as_json(story: Stall | Outage) -> dict[str, Any]:

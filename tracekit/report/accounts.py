@@ -21,6 +21,7 @@ from tracekit.trace.provenance.accounts import (
     BY_CELLS,
     DRAFTED,
     NEAR_MISS,
+    SHOWN_SHAPES,
     UNMATCHED,
     Account,
     Shape,
@@ -30,7 +31,6 @@ from tracekit.trace.provenance.accounts import (
 )
 from tracekit.trace.run import PROGRESS
 
-SHOWN_SHAPES = 3
 SHOWN_HARMLESS = 10
 SHOWN_INPUTS = 3
 MIN_LIKENESS = 0.3
@@ -88,7 +88,8 @@ def describe_totals(accounts: Sequence[Account]) -> list[str]:
 
 def _describe_shape(label: str, shape: Shape) -> str:
     others = f" (and {shape.count - 1:,} like it)" if shape.count > 1 else ""
-    return f"{label}: {shape.place}  {clean(shape.quote or shape.example)}{others}"
+    line = f"{shape.place}  {clean(shape.quote or shape.example)}".rstrip()
+    return f"{label}: {line}{others}"
 
 
 def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
@@ -117,7 +118,7 @@ def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[
         shape for account in accounts if account.is_described for shape in account.shapes
     ):
         if not shape.fields and (verbose or shape.likeness >= MIN_LIKENESS):
-            key = re.sub(r"[\W\d]+", " ", shape.example), shape.likeness
+            key = re.sub(r"[\W\d]+", " ", shape.example) or shape.place, shape.likeness
             earlier = shapes.get(key)
             shapes[key] = replace(earlier, count=earlier.count + shape.count) if earlier else shape
     ranked = sorted(shapes.values(), key=lambda shape: rank_unmatched(shape.likeness, shape.count))

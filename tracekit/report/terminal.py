@@ -10,7 +10,7 @@ from collections.abc import Container, Sequence
 from dataclasses import replace
 
 from tracekit.analysis.blame.ranking import causes_first
-from tracekit.analysis.result import RunResult
+from tracekit.analysis.result import RunResult, is_stall_guessed
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.statements import Key, facts_of, key_of, with_its_step
 from tracekit.base.words import Style, clean, count, listed, plain, wrapped
@@ -134,11 +134,8 @@ def narrow_to_decided(result: RunResult) -> RunResult:
 
 
 def without_guessed_stall(result: RunResult) -> RunResult:
-    """Leaves out a wait that only a draft of prose sees, since it may have missed the wait's end."""
-    stall = result.stall
-    if stall is None or not result.trace.is_drafted_prose or PROGRESS in result:
-        return result
-    return result if stall.is_stuck or stall.kind == "leader-churn" else replace(result, stall=None)
+    """Leaves out a stall that rests only on a draft of prose."""
+    return replace(result, stall=None) if is_stall_guessed(result) else result
 
 
 def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:

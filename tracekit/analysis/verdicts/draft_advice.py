@@ -72,7 +72,7 @@ def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
     blamed = [
         shape
         for shape in _shapes(trace)
-        if any(shape.example in reason for reason in result.reasons)
+        if shape.example and any(shape.example in reason for reason in result.reasons)
     ]
     steps = list(result.tried)
     if blamed and (template := execution.derive(_templates).get(blamed[0].place)):

@@ -51,9 +51,10 @@ def suspect_description(result: CheckResult, trace: Trace) -> CheckResult:
         return result
 
     use = max(uses, key=lambda use: use.count)
+    says = f' says "{shorten_line(use.example)}", which' if use.example else ""
     hint = clean(
         "This rule fails nearly everywhere, so the template may be wrong. "
-        f'{use.place} says "{shorten_line(use.example)}", which was read as '
+        f"{use.place}{says} was read as "
         f"`{'; '.join(use.verbs)}` with {use.understood}."
     )
     return replace(result, violations=(replace(first, unless=hint), *others))

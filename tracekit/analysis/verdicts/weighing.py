@@ -371,8 +371,11 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
     total = sum(shape.count for shape in shapes)
     sentence = (
         f"{count(total, 'line')} that tracekit did not understand may record what this check "
-        f"reads, such as {first.place}: {shorten_line(first.quote or first.example)}"
+        f"reads, such as {first.place}"
     )
+    # The terminal shows only the reasons of required checks, but stored results have all.
+    if first.example and result.required:
+        sentence += f": {shorten_line(first.quote or first.example)}"
     reason = Statement(Why.INPUT_SKIPPED, sentence, quotes=(total, first.place))
     if first.dismiss:
         return Doubt(

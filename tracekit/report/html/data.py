@@ -118,7 +118,7 @@ class Report:
         self._checked = execution
         self.prefix = prefix
         self.compared = compared
-        path = result.trace.path or "TRACE"
+        path = result.trace.public_path or "TRACE"
         # Then it only lists the names of the logs.
         is_joined = ", " in path and not os.path.lexists(path)
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])

@@ -18,11 +18,10 @@ from tracekit.analysis.stall import Outage, Stall, State
 from tracekit.base.arrays import Bool
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.registry import formats
 from tracekit.report.html.axis import Numbering
 from tracekit.results import Verdict
-from tracekit.trace.provenance.accounts import DRAFTED, TemplateUse
+from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.trace import SkipKind, Trace, having, skip_kind
 
 CHOICES = ("used", "all", "none")
@@ -104,7 +103,7 @@ def choose_id_lines(execution: Execution, choice: str) -> Callable[[str], bool]:
 def _user_ignores_lines(trace: Trace) -> bool:
     """Blank lines do not count, nor do those that a built-in format or a draft passes over."""
     own = [one for one in trace.accounts if one.reader not in (DRAFTED, *formats())]
-    if any(use.count and _ignores(use) for account in own for use in account.templates):
+    if any(use.count and use.ignores for account in own for use in account.templates):
         return True
     return bool(own and trace.set_aside.count_of(SkipKind.IGNORED))
 
@@ -126,7 +125,7 @@ def withhold_examples(
             for shape in account.shapes
         ]
         templates = [
-            replace(use, understood="") if _ignores(use) else use for use in account.templates
+            replace(use, understood="") if use.ignores else use for use in account.templates
         ]
         accounts.append(replace(account, shapes=tuple(shapes), templates=tuple(templates)))
     skipped = [
@@ -136,7 +135,3 @@ def withhold_examples(
         for entry in summary.set_aside_first
     ]
     return replace(summary, accounts=tuple(accounts), set_aside_first=tuple(skipped))
-
-
-def _ignores(use: TemplateUse) -> bool:
-    return IGNORE in use.line.rpartition("=>")[2].lower()

@@ -30,6 +30,8 @@ SAME_START = 1.1
 """The least `Shape.likeness` of lines that begin like a template."""
 Tail = tuple[str, bool, str, str]
 """A field, whether the line repeats its value as a read does, the value, and the text after it."""
+SHOWN_SHAPES = 3
+"""How many shapes of an input the terminal lists by default."""
 MAX_TAILS = 200
 MAX_JOINT_TAILS = 1000
 UNMATCHED = "unmatched"
@@ -45,7 +47,7 @@ class Shape:
 
     Attributes
     ----------
-    example, place: the first such line, and its ``file:line``.
+    example, place: the first such line, and its ``file:line``. A stored shape may lack the line.
     fields: what such a line could have recorded, such as ``f`` or ``raft.role``, or `ANY_FIELD`. No
         check that reads one of these fields can pass. A harmless shape has none.
     dismiss: the mapping line that says to ignore these lines, if a mapping is in use and it is safe
@@ -66,10 +68,14 @@ class Shape:
     breaks_at: str = field(default="", kw_only=True, compare=False)
     quote: str = field(default="", kw_only=True, compare=False)
 
+    def without_text(self) -> Shape:
+        """Returns the shape without any of the words of its lines."""
+        return replace(self, example="", quote="", dismiss="", breaks_at="")
+
     def to_json(self) -> dict[str, Any]:
         """The shape's part of the JSON contract."""
         return {
-            "example": self.example,
+            "example": self.quote or self.example,
             "place": self.place,
             "count": self.count,
             "fields": list(self.fields),
@@ -98,6 +104,10 @@ class TemplateUse:
     tails: tuple[Tail, ...] = field(default=(), kw_only=True, compare=False, repr=False)
     basis: str = field(default="", kw_only=True, compare=False, repr=False)
 
+    def without_text(self) -> TemplateUse:
+        """Drops the example: even a line that matches may have more than the template takes."""
+        return replace(self, example="", understood="" if self.ignores else self.understood)
+
     def to_json(self) -> dict[str, Any]:
         """The template's part of the JSON contract."""
         names = ("line", "count", "place", "example", "understood")
@@ -107,6 +117,11 @@ class TemplateUse:
     def verbs(self) -> tuple[str, ...]:
         """The names of its verbs, in lower case."""
         return tuple(verb.removesuffix("?") for verb in self._written_verbs)
+
+    @property
+    def ignores(self) -> bool:
+        """Whether it says that its lines do not matter."""
+        return "ignore" in self.verbs
 
     @property
     def is_optional(self) -> bool:
@@ -174,8 +189,24 @@ class Account:
         """How many were neither used nor ignored."""
         return self.total - self.used - self.ignored
 
+    def without_unshown_text(self) -> Account:
+        """Keeps counts and places, but only those lines that the terminal shows by default.
+
+        People share what tracekit writes, and the other lines may hold secrets. Which lines of a
+        draft are shown depends on the verdict, so it keeps none.
+        """
+        relevant = [shape for shape in self.shapes if shape.fields and self.reader != DRAFTED]
+        shown = relevant[:SHOWN_SHAPES]
+        return replace(
+            self,
+            shapes=tuple(one if one in shown else one.without_text() for one in self.shapes),
+            templates=tuple(use.without_text() for use in self.templates),
+        )
+
     def to_json(self) -> dict[str, Any]:
         """The account's part of the JSON contract."""
+        public = self.without_unshown_text()
+        uses = [use.to_json() for use in public.templates]
         return {
             "source": self.source,
             "reader": self.reader,
@@ -184,9 +215,9 @@ class Account:
             "used": self.used,
             "ignored": self.ignored,
             "not_understood": self.not_understood,
-            "shapes": [shape.to_json() for shape in self.shapes],
+            "shapes": [shape.to_json() for shape in public.shapes],
             "notes": list(self.notes),
-            **({"templates": [use.to_json() for use in self.templates]} if self.templates else {}),
+            **({"templates": uses} if uses else {}),
         }
 
 

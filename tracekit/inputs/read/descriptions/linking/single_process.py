@@ -73,7 +73,7 @@ def _has_siblings(trace: Trace, active: str, idle: Collection[str]) -> bool:
     shapes: dict[bool, set[str]] = {True: set(), False: set()}
     for account in trace.accounts:
         shapes[bool(account.used)].update(
-            re.sub(r"\d+", "0", shape.example) for shape in account.shapes
+            re.sub(r"\d+", "0", shape.example) for shape in account.shapes if shape.example
         )
     return not shapes[True].isdisjoint(shapes[False])
 
