@@ -157,6 +157,7 @@ def test_a_state_belongs_to_its_logs_and_settings(capsys):
         assert tracekit("analyze", "--follow", LOG, "--state", "state") == 2
         assert "another tracekit process is using" in capsys.readouterr().err
         assert run.end(signal.SIGINT) == 0
+    assert Path("state").stat().st_mode & 0o077 == 0, "it has lines of the log"
     saved = Path("state").read_bytes()
     for contents, arguments, words in [
         (saved, ["n2.jsonl"], "for other logs"),

@@ -20,7 +20,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from glob import escape
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 import numpy as np
 import pyarrow as pa
@@ -30,7 +30,7 @@ from tracekit.analysis.follow.checkpoint_encoding import decode, encode
 from tracekit.analysis.follow.checkpoint_task import SCHEMA, Task
 from tracekit.errors import TracekitError
 from tracekit.trace.files import kinds
-from tracekit.trace.files.output import unwritable, write_whole
+from tracekit.trace.files.output import is_device, unwritable, write_whole
 from tracekit.trace.recording.recovery import lock
 
 UNUSABLE = (
@@ -145,7 +145,15 @@ class CheckpointFile:
             checksum = zlib.crc32(section, checksum)
         head = {**self.task[SCHEMA], "sizes": list(map(len, sections)), "checksum": checksum}
         contents = [json.dumps(head).encode(), b"\n", *sections]
-        write_whole(self.path, lambda file: file.writelines(contents), kinds.STATE, "the state")
+
+        def write(file: BinaryIO) -> None:
+            # Resuming takes some whole lines of the logs, even ones that gave no event.
+            if not is_device(self.path):
+                with suppress(OSError):  # Some file systems have no modes.
+                    os.fchmod(file.fileno(), 0o600)
+            file.writelines(contents)
+
+        write_whole(self.path, write, kinds.STATE, "the state")
 
     def note_printed(self, id: str, check: str) -> None:
         """Adds a violation to the file, which takes far less time than saving."""
