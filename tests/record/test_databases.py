@@ -14,7 +14,6 @@ import pytest
 from tests.record.support import ROOT, events, require, tracekit
 from tracekit.analysis.whole import analyze
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.record.clients import without_passwords
 from tracekit.record.cluster import WAIT_LIMIT_S
 from tracekit.record.databases.levels import claims
 from tracekit.record.databases.postgres import PostgresCluster
@@ -183,14 +182,6 @@ def test_postgres_needs_its_password(
     )
     error = capsys.readouterr().err
     assert "TK506" in error and "authentication" in error and "guess" not in error
-
-
-@pytest.mark.parametrize(
-    "url", ["x://me:{}@host/db", "x://host/db?password={}&a=1", "x://host?odbc=PWD%3D{}"]
-)
-@pytest.mark.parametrize("password", ["secret", "se/cr et", "it's"])
-def test_passwords_are_hidden(url: str, password: str) -> None:
-    assert without_passwords(url.format(password)) == url.replace("me:", "").format("***")
 
 
 @pytest.mark.slow

@@ -26,8 +26,9 @@ class Calling(Protocol):
 class Caller:
     """Holds one client, and replaces it after an error."""
 
-    def __init__(self, connect: Callable[[], Any]) -> None:
+    def __init__(self, connect: Callable[[], Any], endpoint: str) -> None:
         self._connect = connect
+        self._endpoint = endpoint
         self._client: Any = None
 
     @property
@@ -46,7 +47,9 @@ class Caller:
             had_no_effect = self._client is None or isinstance(error, Rejected)
             if not isinstance(error, Aborted):
                 self.close()  # A late response could be mistaken for that of the next call.
-            return Outcome("fail" if had_no_effect else "info", error=describe_error(error))
+            return Outcome(
+                "fail" if had_no_effect else "info", error=describe_error(error, self._endpoint)
+            )
 
     def close(self) -> None:
         """Disconnects. The next call reconnects."""

@@ -105,7 +105,7 @@ def _serve(pipe: connection.Connection) -> None:
         return
     pipe.send("")
     socket.setdefaulttimeout(target.timeout)
-    caller = Caller(partial(connect, target))
+    caller = Caller(partial(connect, target), target.endpoint)
     with suppress(EOFError, OSError):
         while True:
             outcome = caller.call(*pipe.recv())

@@ -13,11 +13,11 @@ show any of them.
 from __future__ import annotations
 
 import importlib
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
+from tracekit.base.redaction import redact_text
 from tracekit.errors import TracekitError
 
 
@@ -72,18 +72,9 @@ def require(library: str | None) -> None:
         ) from None
 
 
-def describe_error(error: BaseException) -> str:
-    """Describes an error in one short line: ``TimeoutError: timed out``."""
-    text = without_passwords(str(error)).partition("\n")[0][:200]
+def describe_error(error: BaseException, endpoint: str = "") -> str:
+    """Describes an error in one short line, without credentials: ``TimeoutError: timed out``."""
+    text = redact_text(str(error), endpoint).partition("\n")[0][:200]
     if text and isinstance(error, Rejected):
         return text
     return f"{type(error).__name__}: {text}".removesuffix(": ")
-
-
-def without_passwords(text: str) -> str:
-    """Hides the credentials in URLs, because people share histories and error messages."""
-    return re.sub(
-        r"(?is)(://)[^@]*(?:@[^/@\s]*)*(?=@)|((?:password|passwd|pwd)(?:=|%3D))[^&]*",
-        r"\1\2***",
-        text,
-    )

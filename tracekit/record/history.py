@@ -8,12 +8,13 @@ import time
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import cache
 from typing import Any
 
+from tracekit.base.redaction import redact_endpoint
 from tracekit.base.statements import Key, Statement, Why
 from tracekit.base.words import count
 from tracekit.record.calling import Caller, Calling
-from tracekit.record.clients import without_passwords
 from tracekit.record.workloads import Outcome, Request
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
@@ -49,6 +50,21 @@ class _Queues:
         return sum(key in keys for key, _ in missing)
 
 
+def name_endpoints() -> Callable[[str], str]:
+    """Returns a function that hides credentials, and numbers endpoints that then look the same."""
+    by_name: dict[str, list[str]] = {}
+
+    @cache
+    def name(endpoint: str) -> str:
+        redacted = redact_endpoint(endpoint)
+        alike = by_name.setdefault(redacted, [])
+        alike.append(endpoint)
+        earlier = alike.index(endpoint)
+        return f"{redacted}#{earlier + 1}" if earlier else redacted
+
+    return name
+
+
 class History:
     """Operations and faults, ordered by one clock. It is thread-safe. Memory: O(events).
 
@@ -80,7 +96,7 @@ class History:
         self.injected: Counter[str] = Counter()
         self.has_succeeded = threading.Event()
         self.awaits_read_back = False
-        self.name_server: Callable[[str], str] = without_passwords
+        self.name_server: Callable[[str], str] = name_endpoints()
         self._acknowledged_writes: Counter[str] = Counter()
         self.keys_read_back: set[str] = set()
         self.cut_short: set[str] = set()
@@ -184,7 +200,7 @@ class Session:
         self.name = name
         self.server = history.name_server(endpoint)
         self._history = history
-        self._caller = client if isinstance(client, Calling) else Caller(client)
+        self._caller = client if isinstance(client, Calling) else Caller(client, endpoint)
         self._calls = 0
 
     @property

@@ -11,13 +11,14 @@ from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Any
 
+from tracekit.base.redaction import redact_endpoint
 from tracekit.base.threads import Task
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.record.client_processes import start_clients
-from tracekit.record.clients import Target, describe_error, require, without_passwords
+from tracekit.record.clients import Target, describe_error, require
 from tracekit.record.cluster import Cluster, host_of
-from tracekit.record.history import History, Session
+from tracekit.record.history import History, Session, name_endpoints
 from tracekit.record.schedule import PAUSE_CLIENT
 from tracekit.record.server_files import ServerFiles, require_traces
 from tracekit.record.signals import uninterrupted
@@ -139,6 +140,7 @@ def sessions(
 def name_nodes(cluster: Cluster) -> Callable[[str], str]:
     """Returns a function that names the process behind an address or an endpoint."""
     by_port = host_of(cluster).nodes_by_port()
+    name_endpoint = name_endpoints()
 
     @cache
     def name(address: str) -> str:
@@ -148,7 +150,7 @@ def name_nodes(cluster: Cluster) -> Callable[[str], str]:
             names = {node for node in cluster.nodes if cluster.endpoint(node) == address} or {
                 address
             }
-        return without_passwords(names.pop()) if len(names) == 1 else "the cluster"
+        return name_endpoint(names.pop()) if len(names) == 1 else "the cluster"
 
     return name
 
@@ -179,7 +181,7 @@ def _clean_up(
             ) as client:
                 client.clean_up([history.prefix + key for key in keys])
         except Exception as error:
-            return describe_error(error)
+            return describe_error(error, target.endpoint)
         return None
 
     with uninterrupted():
@@ -192,7 +194,7 @@ def _clean_up(
             if problem:
                 say(
                     f"the keys {history.prefix}* may remain on "
-                    f"{without_passwords(target.endpoint)}: {problem}"
+                    f"{redact_endpoint(target.endpoint)}: {problem}"
                 )
 
 
@@ -204,7 +206,9 @@ def _can_clean_up(system: System, targets: Sequence[Target]) -> bool:
             with _connected(system, target) as client:
                 return hasattr(client, "clean_up")
         except Exception as error:
-            errors.append(f"{without_passwords(target.endpoint)}: {describe_error(error)}")
+            errors.append(
+                f"{redact_endpoint(target.endpoint)}: {describe_error(error, target.endpoint)}"
+            )
     raise TracekitError(
         "TK504",
         "no client could connect",

@@ -49,16 +49,17 @@ def record(
         stack.callback(history.close)
         history.prefix = ""  # The table is new.
         connect = partial(database.connect, load.timeout)
-        name = "n1" if server else dialect
+        history.name_server = lambda _: "n1" if server else dialect
         clients = [
-            Session(f"c{number + 1}", history, connect, name) for number in range(load.clients)
+            Session(f"c{number + 1}", history, connect, database.endpoint)
+            for number in range(load.clients)
         ]
         Trial(
             load=load,
             history=history,
             say=say,
             clients=clients,
-            readers=[Session("r1", history, connect, name)],
+            readers=[Session("r1", history, connect, database.endpoint)],
             cluster=server,
         ).run()
 

@@ -62,6 +62,7 @@ class Database:
     """A table with a unique name, and clients whose transactions run at one of `LEVELS`."""
 
     def __init__(self, url: str, level: str) -> None:
+        self.endpoint = url
         self._url = parse(url)
         self._level = level.upper().replace("-", " ")
         columns = sa.Column("k", sa.String(32), primary_key=True), sa.Column("v", sa.String(4000))
@@ -140,7 +141,7 @@ class Database:
                 yield connection
         except Exception as error:  # drivers raise arbitrary exceptions for bad URL options
             raise TracekitError(
-                "TK506", summary, found=describe_error(_original(error)), help=advice
+                "TK506", summary, found=describe_error(_original(error), self.endpoint), help=advice
             ) from None
 
 
