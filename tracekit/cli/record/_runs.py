@@ -15,12 +15,12 @@ import click
 from click.core import ParameterSource
 
 from tracekit.base import shell
+from tracekit.base.redaction import redact_arguments, redact_path
 from tracekit.base.words import count
 from tracekit.cli.output import emit
 from tracekit.cli.record._console import refuse, run_analyze, tally
 from tracekit.cli.record._recorded import Record, Recorded, folder_of_logs, record_and_save
 from tracekit.cli.text import avoid_pandas_import, name_recording, prepare_trace, style
-from tracekit.record.clients import without_passwords
 from tracekit.record.history import History
 from tracekit.record.schedule import KILL_ALL, KILL_MAJORITY, ONE_WAY, PAUSE_CLIENT
 from tracekit.record.server_files import require_own_logs
@@ -137,7 +137,8 @@ class Runs:
             require_own_logs(logs, Path(self.output))
 
     def _record(self, record: Record, run: Run, seed: int) -> Recorded:
-        seeded = replace(run, seed=seed, command=self._command_to_repeat(seed))
+        command = shell.command(*map(redact_path, self._words_to_repeat(seed)))
+        seeded = replace(run, seed=seed, command=command)
         return record_and_save(record, seeded, self.output, follow=self.follow)
 
     def _search(self, record: Record, run: Run, seeds: range) -> int:
@@ -158,7 +159,7 @@ class Runs:
         if code != VIOLATED:
             return max(summary.codes.values())
         emit(f"The violated run is in {self.output}. To repeat its workload and faults:")
-        emit(f"  {self._command_to_repeat(seed)}")
+        emit(f"  {shell.command(*self._words_to_repeat(seed))}")
         return VIOLATED
 
     def _analyze(self, recorded: Recorded, seed: int) -> int:
@@ -182,15 +183,15 @@ class Runs:
             emit(f"The undecided history is kept in {copy}.")
         return code
 
-    def _command_to_repeat(self, seed: int) -> str:
+    def _words_to_repeat(self, seed: int) -> list[str]:
         """Returns this command, changed to record only the run with this seed."""
         kept = []
-        arguments = iter(sys.argv[1:])
+        arguments = iter(redact_arguments(sys.argv[1:]))
         for argument in arguments:
             if argument in ("--seed", "--runs"):
                 next(arguments, None)
             elif not argument.startswith(("--seed=", "--runs=")):
-                kept.append(without_passwords(argument))
+                kept.append(argument)
         if self.runs and not self.then:
             kept += ["--then", "analyze"]
-        return shell.command(*kept, "--seed", seed)
+        return [*kept, "--seed", str(seed)]
