@@ -24,6 +24,7 @@ from tracekit.cli.encoding import escape_unencodable
 from tracekit.cli.output import emit, raising_failures
 from tracekit.errors import TracekitError, nearest
 from tracekit.version import TOOL
+lazy from tracekit.base.redaction import redact_arguments, redact_text
 
 EXIT_USAGE = 2
 EXIT_INTERNAL = 101
@@ -179,12 +180,12 @@ def main(arguments: Sequence[str] | None = None) -> None:
     except click.ClickException as error:
         message = io.StringIO()
         _with_pointer(error, typed).show(message)
-        _fail(message.getvalue().removesuffix("\n"), EXIT_USAGE)
+        _fail(redact_text(message.getvalue()).removesuffix("\n"), EXIT_USAGE)
     except click.exceptions.Abort, KeyboardInterrupt:
         _fail("interrupted before a verdict was reached", 130)
     except Exception as error:
         if is_lack_of_memory(error):
-            _fail(str(too_large(" ".join(sys.argv[1:]))), EXIT_USAGE)
+            _fail(str(too_large(" ".join(redact_arguments(sys.argv[1:])))), EXIT_USAGE)
         if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
             from tracekit.trace.files.output import unwritable
 
@@ -237,7 +238,7 @@ def _describe_bug(error: Exception) -> str:
         tempfile.NamedTemporaryFile(prefix="tracekit-", suffix=".txt", delete=False) as file,
     ):
         file.write(
-            f"{TOOL}\n{' '.join(sys.argv)}\n\n{traceback.format_exc()}".encode(
+            f"{TOOL}\n{' '.join(redact_arguments(sys.argv))}\n\n{traceback.format_exc()}".encode(
                 errors="backslashreplace"
             )
         )
