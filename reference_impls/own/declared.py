@@ -12,6 +12,7 @@ from reference_impls.runtime.faults import FAULTS
 from reference_impls.runtime.plan import Design, Progress
 from reference_impls.runtime.reference import plan_of, protocol_of
 from reference_impls.runtime.settings import command, require_known, validate
+from tracekit.base.redaction import redact_path
 from tracekit.errors import TracekitError
 from tracekit.protocols import Protocol, Simulation, parse_faults
 from tracekit.trace.provenance.marks import OWN_PROTOCOL
@@ -68,7 +69,8 @@ def _simulate(design: Design, simulation: Simulation, progress: Progress | None)
             help="leave it out; for safety, real nodes accept only the reference protocols' messages",
         )
     validate(design, simulation)
-    cluster = Cluster(plan_of(design, simulation, progress))
+    name = redact_path(design.name)
+    cluster = Cluster(plan_of(replace(design, name=name), simulation, progress))
     has_file = ".py" in design.name  # No command can name a class in a notebook.
     again = command(design, simulation, None) if has_file else None
     is_timed = design.workload is Timed
@@ -77,5 +79,6 @@ def _simulate(design: Design, simulation: Simulation, progress: Progress | None)
 
     trace = run_guarded(cluster, again)
     quiescent = cluster.simulator.is_idle() if is_timed else design.quiescent
-    run = replace(trace.run, system=design.name, command=again, quiescent=quiescent)
+    stored = trace.run.command if has_file else None
+    run = replace(trace.run, system=name, command=stored, quiescent=quiescent)
     return replace(trace, run=run.with_mark(OWN_PROTOCOL))

@@ -10,6 +10,7 @@ from reference_impls.runtime.faults import FAULTS, Nemesis
 from reference_impls.runtime.plan import Design, Plan, Progress
 from reference_impls.runtime.schedule import SCHEDULE, Schedule, schedule_of
 from reference_impls.runtime.settings import command, coverage, validate
+from tracekit.base.redaction import redact_path
 from tracekit.errors import TracekitError
 from tracekit.protocols import Protocol, Simulation
 from tracekit.trace.run import Run
@@ -145,7 +146,8 @@ def _refuse_impossible(transport: str, schedule: Schedule) -> None:
 def declared(plan: Plan) -> Run:
     """The trace's declarations, as far as they are known before the run."""
     design = plan.design
-    simulation = plan.simulation
+    faults = plan.simulation.faults
+    simulation = replace(plan.simulation, faults=faults and tuple(map(redact_path, faults)))
     return Run(
         system=(
             f"{design.name}, reference "

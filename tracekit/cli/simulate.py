@@ -7,6 +7,7 @@ from typing import Any
 import click
 
 from tracekit.base import shell
+from tracekit.base.redaction import redact_path
 from tracekit.base.usercode import names_file
 from tracekit.base.words import listed
 from tracekit.cli.completion import offer
@@ -298,7 +299,10 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
             "or other --faults"
         )
     if result.exit_code:
-        emit(f"again: {(result.again or '').removesuffix('run.parquet')}{shell.quoted(output)}")
+        again = (result.again or "").removesuffix("run.parquet")
+        for path in protocol.name, *(simulation.faults or ()):  # The trace may have only its name.
+            again = again.replace(f" {shell.quoted(redact_path(path))} ", f" {shell.quoted(path)} ")
+        emit(f"again: {again}{shell.quoted(output)}")
     emit(f"next: {shell.command('analyze', shell.as_argument(output))}")
     return result.exit_code
 

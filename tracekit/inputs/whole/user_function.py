@@ -17,6 +17,7 @@ from typing import Any
 
 from tracekit.base import exact_json
 from tracekit.base.plugins import describe_failure
+from tracekit.base.redaction import redact_path
 from tracekit.base.usercode import LoadError, load_file, split_name
 from tracekit.base.words import clean, listed
 from tracekit.errors import TracekitError
@@ -203,7 +204,8 @@ def _label(file: Path) -> Path:
 
 def _as_read_from(file: Path, reader: str, log: Trace) -> Trace:
     accounts = tuple(
-        replace(one, source=file.name, reader=reader, unit="record") for one in log.accounts
+        replace(one, source=file.name, reader=redact_path(reader), unit="record")
+        for one in log.accounts
     )
     return replace(log, path=str(file), accounts=accounts)
 
