@@ -7,6 +7,8 @@ from __future__ import annotations
 import json
 import os
 import pickle
+import subprocess
+import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -15,6 +17,7 @@ import pytest
 import tracekit
 from tests.inputs.forms import tar, zipped
 from tests.inputs.support import events, run, save
+from tracekit.base.usercode import load_file, python_environment
 from tracekit.history.models.choice import models
 
 CODE = "open('ran', 'w').close()"
@@ -82,6 +85,25 @@ def test_python_files_and_pickles_in_a_folder_are_not_run() -> None:
     assert run("analyze .")[0] == 1 and run("analyze table.pickle")[0] == 2
     assert run("analyze run.jsonl --baseline table.pickle")[0] == 2
     assert not Path("ran").exists()
+
+
+@pytest.mark.slow
+def test_dask_runs_the_users_file_and_nothing_else_of_its_folder() -> None:
+    pytest.importorskip("distributed")
+    model = "class Any:\n    init = None\n    def step(self, state, f, argument, answer): pass\n"
+    save({"model.py": "from helper import Any", "helper.py": model})
+    save({"json.py": CODE, "signal.py": CODE, "sitecustomize.py": CODE})
+    command = "analyze run.jsonl --model model.py:Any --engine dask:1".split()
+    done = subprocess.run([sys.executable, "-P", "-m", "tracekit", *command], capture_output=True)
+    assert done.returncode == 0 and not Path("ran").exists()
+
+
+def test_a_python_child_finds_nothing_in_the_folder_of_a_users_file(monkeypatch) -> None:
+    monkeypatch.setattr(sys, "path", ["", *sys.path])
+    save({"empty.py": ""})
+    load_file("empty.py")
+    folders = python_environment()["PYTHONPATH"].split(os.pathsep)
+    assert Path.cwd() not in {Path(folder).resolve() for folder in folders}
 
 
 def test_a_predicate_is_not_python() -> None:
