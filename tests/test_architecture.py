@@ -281,7 +281,9 @@ def test_reference_implementations_know_only_the_trace() -> None:
     allowed = (
         "tracekit.base.processes",
         "tracekit.base.proxy",
+        "tracekit.base.redaction",
         "tracekit.base.shell",
+        "tracekit.base.usercode",
         "tracekit.history.models.alarm",
         "tracekit.inputs.find.samples",
         "tracekit.trace",

@@ -93,7 +93,7 @@ def test_dask_runs_the_users_file_and_nothing_else_of_its_folder() -> None:
     model = "class Any:\n    init = None\n    def step(self, state, f, argument, answer): pass\n"
     save({"model.py": "from helper import Any", "helper.py": model})
     save({"json.py": CODE, "signal.py": CODE, "sitecustomize.py": CODE})
-    command = "analyze run.jsonl --model model.py:Any --engine dask:1".split()
+    command = ["analyze", "run.jsonl", "--model", "model.py:Any", "--engine", "dask:1"]
     done = subprocess.run([sys.executable, "-P", "-m", "tracekit", *command], capture_output=True)
     assert done.returncode == 0 and not Path("ran").exists()
 
