@@ -61,7 +61,7 @@ def python_environment() -> dict[str, str]:
     It lacks the current folder and those of users' files, whose ``sitecustomize.py`` would run.
     """
     folders = [entry for entry in sys.path if entry and Path(entry) not in _folders]
-    search_path = map(os.path.abspath, [*folders, PACKAGE.parent])
+    search_path = map(os.path.abspath, [*folders, str(PACKAGE.parent)])
     return {**os.environ, "PYTHONPATH": os.pathsep.join(search_path)}
 
 
