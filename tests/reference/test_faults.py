@@ -17,6 +17,7 @@ from reference_impls.runtime.reference import plan_of
 from reference_impls.runtime.schedule import Schedule
 from tests.reference.oracle import rows_of
 from tracekit.analysis.whole import analyze
+from tracekit.base.redaction import redact_path
 from tracekit.errors import TracekitError
 from tracekit.protocols import Simulation
 from tracekit.trace.run import Run
@@ -112,7 +113,7 @@ def test_a_schedule_from_a_file_happens_at_its_times(tmp_path: Path) -> None:
     assert len(falls) == 1
     assert 1.9 * SECOND < falls[0] <= 2 * SECOND
     assert trace.run.command is not None
-    assert path in trace.run.command
+    assert f"--faults {redact_path(path)} " in trace.run.command
     assert trace.run.broken_assumptions == ()
     assert analyze(trace, check=["raft.*"]).exit_code == 0
 
