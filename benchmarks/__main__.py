@@ -51,8 +51,8 @@ READ_COLUMNS = (
     "parquet.ParquetFile(sys.argv[1]).iter_batches(): 0"
 )
 PARSE_JSON = (
-    "import sys, orjson\nfor l in open(sys.argv[1], 'rb'): b'{' in l and "
-    "orjson.loads(l[l.index(b'{'):])"
+    "import sys, msgspec\nfor l in open(sys.argv[1], 'rb'): b'{' in l and "
+    "msgspec.json.decode(l[l.index(b'{'):])"
 )
 PARSE_OTLP = """import sys, opentelemetry.proto.trace.v1.trace_pb2 as otlp
 otlp.TracesData.FromString(open(sys.argv[1], 'rb').read())"""
@@ -72,7 +72,7 @@ BASELINES = {
     "DuckDB": [*PYTHON, EXTRACT_FIELDS],
     "protobuf": [*PYTHON, PARSE_OTLP],
     "columns": [*PYTHON, READ_COLUMNS],
-    "orjson": [*PYTHON, PARSE_JSON],
+    "msgspec": [*PYTHON, PARSE_JSON],
     "libraries": [*PYTHON, "import numpy, pyarrow"],
     "click": [*PYTHON, "import click"],
 }
@@ -165,7 +165,7 @@ LINES = (
     Line("30 clients: unique, a wiped key", "timeouts-unique-broken.edn", "", "PORCUPINE"),
     Line("real etcd, 10 clients, 5 keys", "etcd-10-clients.edn", "", "PORCUPINE", server="etcd"),
     Line("real etcd, 30 clients, one key", "etcd-30-clients.edn", "", "PORCUPINE", server="etcd"),
-    Line("JSON documents, 20k", "documents.jsonl", "", "orjson"),
+    Line("JSON documents, 20k", "documents.jsonl", "", "msgspec"),
     Line("small history", "small.edn", "", "PORCUPINE"),
     Line("small histories, 1000 files", "small-histories", "", "PORCUPINE"),
     Line("queue", "queue.parquet", LINEAR, "FASTLIN"),
@@ -193,10 +193,10 @@ LINES = (
     Line("100,000 processes", "crowd.parquet", "", "columns"),
     Line("Raft, 1.18M events", "raft.parquet", "", "columns"),
     Line("ZooKeeper, 1M transactions", "zookeeper.data", "", "libraries"),
-    Line("ShiViz log", "shiviz.log", "", "orjson"),
+    Line("ShiViz log", "shiviz.log", "", "msgspec"),
     Line("OTLP protobuf, 1M spans", "otlp.pb", "", "protobuf"),
-    Line("OTLP JSON, 1M spans", "otlp.json", "", "orjson"),
-    Line("etcd server log, 100 MB", "etcd.log", "", "orjson"),
+    Line("OTLP JSON, 1M spans", "otlp.json", "", "msgspec"),
+    Line("etcd server log, 100 MB", "etcd.log", "", "msgspec"),
     Line("etcd write-ahead log, 64 MB", "etcd.wal", "", "libraries"),
     Line("first run: compare-and-set, 100k", "cas-100k.parquet", LINEAR, LATER_RUN),
     Line("first run: register from EDN", "register-1000.edn", "", LATER_RUN),

@@ -210,7 +210,6 @@ def test_without_llvm_results_are_the_same() -> None:
 
 @pytest.mark.parametrize(("name", "version", "system"), [
     ("pyarrow", "16.1.0", "linux"),  # It crashes.
-    ("orjson", "3.9.14", "linux"),  # Deep JSON overflows its stack.
     ("duckdb", "1.4.0", "linux"),  # It fails on damaged logs.
     ("numpy", "1.26.4", "win32"),  # Its default integer has 32 bits.
     ("psycopg", "3.1.3", "linux"),  # It has no wheel for Python 3.15.

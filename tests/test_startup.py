@@ -71,3 +71,12 @@ def test_asserting_on_a_list_of_calls_imports_nothing_slow() -> None:
         f"for history in {histories!a}: assert_linearizable(history)"
     )
     assert not loaded & {"pandas", "pyarrow.compute", "llvmlite.binding"}
+
+
+@pytest.mark.parametrize("sample", ["history-stale-read", "raft-healthy"])
+def test_a_run_without_json_does_not_import_its_parser(sample: str) -> None:
+    loaded = loaded_by(
+        f"from tracekit.cli.main import main\ntry: main(['analyze', {sample!r}])\n"
+        "except SystemExit as end: assert end.code in (0, 1)"
+    )
+    assert "msgspec" not in loaded

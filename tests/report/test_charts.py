@@ -6,6 +6,7 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pytest
 
 from tests.report.browser import Tab
@@ -132,3 +133,12 @@ def test_under_a_strict_policy_a_click_on_a_point_opens_its_event(tab: Tab, tmp_
     assert "e=c2" in tab.page.evaluate("location.hash")
     tab.page.mouse.move(0, 0)
     tab.says(".record .id", "c2:0")
+
+
+def test_numpy_values_and_subclasses_of_str_are_written(monkeypatch: pytest.MonkeyPatch) -> None:
+    class Label(str):
+        pass
+
+    chart = {"x": np.arange(2), "y": np.float64(0.5), "name": Label("a")}
+    monkeypatch.setattr(charts, "_draw_all", lambda execution: {"chart": chart})
+    assert charts.charts_as_json(None) == b'[{"x":[0,1],"y":0.5,"name":"a"}]'

@@ -7,13 +7,20 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+lazy import msgspec
+
 MAX_DEPTH = 100
 """Every reader takes this many levels. No real input has more."""
 TOO_DEEP = f"the record is nested more than {MAX_DEPTH} levels deep"
 """Why a reader skips a record that its parser gave up on."""
+MAX_PARSED_DEPTH = 1024
+"""`parse_json` takes this many levels, so that a reader can keep the rest of a record in which one
+member is too deep."""
 
 _BRACKETS = re.compile(r'[\[\]{}()]|"(?:[^"\\]++|\\.)*+"?')
 _STEPS = dict.fromkeys("[{(", 1) | dict.fromkeys("]})", -1)
+_AS_SQUARE = bytes.maketrans(b"{}", b"[]")
+_NO_STRUCTURE = bytes(byte for byte in range(256) if byte not in b'[]{}"')
 
 
 class NestingError(ValueError):
@@ -48,6 +55,33 @@ def quote_deep_members(record: str) -> str:
             parts += [record[copied:start], json.dumps(member)]
             copied = token.end()
     return "".join([*parts, record[copied:]])
+
+
+def parse_json(text: bytes) -> Any:
+    """Parses strict JSON. Raises ValueError, also beyond `MAX_PARSED_DEPTH`. O(bytes).
+
+    msgspec alone goes as deep as the machine's stack allows, and Arrow crashes on such a value.
+    """
+    try:
+        value = msgspec.json.decode(text)
+    except RecursionError:
+        raise NestingError from None
+    if len(text) > 2 * MAX_PARSED_DEPTH and _exceeds_parsed_depth(text):
+        raise NestingError
+    return value
+
+
+def _exceeds_parsed_depth(valid_json: bytes) -> bool:
+    """Whether JSON nests deeper than `MAX_PARSED_DEPTH`. It takes no step of Python per token."""
+    if b"\\" in valid_json:
+        valid_json = valid_json.replace(b"\\\\", b"").replace(b'\\"', b"")
+    marks = valid_json.translate(_AS_SQUARE, _NO_STRUCTURE).replace(b'""', b"")
+    brackets = b"".join(marks.split(b'"')[::2])
+    for _ in range(MAX_PARSED_DEPTH):
+        brackets = brackets.replace(b"[]", b"")  # This removes the innermost level.
+        if not brackets:
+            return False
+    return True
 
 
 def parse_shallow[Text](parse: Callable[[Text], Any], text: Text) -> Any:

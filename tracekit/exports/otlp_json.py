@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import BinaryIO
 
 import numpy as np
-import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
+lazy import msgspec
 
 from tracekit.base.arrays import concat
 from tracekit.base.immutable import immutable_value
@@ -101,7 +101,7 @@ def _attributes(columns: dict[str, pa.Array], some: slice, size: int) -> pa.Arra
             text = concatenate('"', values[some], '"')
         else:
             text = as_json(values[some])
-        head = f'{{"key":{orjson.dumps(name).decode()},"value":{{"{VALUES.get(values.type, "intValue")}":'
+        head = f'{{"key":{msgspec.json.encode(name).decode()},"value":{{"{VALUES.get(values.type, "intValue")}":'
         pairs.append(concatenate(head, text, "}}"))
     return concatenate("[", comma_separated(pairs, size), "]")
 

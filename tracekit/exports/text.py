@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, BinaryIO
 
 import numpy as np
-import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
+lazy import msgspec
 
 from tracekit.base.words import clean_json
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching
@@ -28,7 +28,8 @@ def batches(rows: int) -> Iterator[tuple[int, int]]:
 
 def quote_all(texts: Sequence[str]) -> pa.Array:
     """Formats each string as JSON."""
-    return pa.array([orjson.dumps(text).decode() for text in texts], pa.string())
+    # msgspec refuses subclasses of str, which a caller's names may be.
+    return pa.array([msgspec.json.encode(str(text)).decode() for text in texts], pa.string())
 
 
 def json_texts(column: AnyColumn, embedded: bool = False) -> Texts:
@@ -99,7 +100,7 @@ def json_objects(members: Mapping[str, Texts]) -> Texts:
 
     A row without any gives an empty object.
     """
-    labels = {name: orjson.dumps(name).decode() + ":" for name in members}
+    labels = {name: msgspec.json.encode(str(name)).decode() + ":" for name in members}
 
     def texts(start: int, end: int) -> pa.Array:
         parts = [enclose(labels[name], member(start, end), "") for name, member in members.items()]

@@ -6,6 +6,7 @@ The recorder keeps the clocks, and writes each event before its call returns.
 from __future__ import annotations
 
 import dataclasses
+import datetime
 import errno
 import json
 import os
@@ -19,8 +20,9 @@ from math import isfinite
 from pathlib import Path
 from types import TracebackType
 from typing import Any
+from uuid import UUID
 
-import orjson
+lazy import msgspec
 
 from tracekit.base.descriptors import O_BINARY, unlock
 from tracekit.trace.recording.context import HEADER, Context, header_of, parse_context
@@ -49,6 +51,8 @@ RESERVED = frozenset(
     )
 )
 """The columns that the recorder fills in itself. `fields` may contain any others."""
+_SCALARS = frozenset((str, int, bool, type(None)))
+"""The types whose values JSON holds as they are. A float may be NaN."""
 
 
 class Recorder:
@@ -368,8 +372,8 @@ class Recorder:
 
         row: dict[str, Any] = {"process": self.process, "seq": seq, "kind": kind.label}
         if name is not None:
-            row["name"] = name
-        row["time_ns"] = self._time_ns()
+            row["name"] = _to_json_value(name)
+        row["time_ns"] = _to_json_value(self._time_ns())
         after = ClockState(seq + 1)
         if self.process != NEMESIS:
             after = self._state.next(self.process, context)
@@ -382,8 +386,12 @@ class Recorder:
             row["message"] = context.message
         elif kind is Kind.INVOKE:
             row["op"] = seq
-        row.update((column, value) for column, value in own.items() if value is not None)
-        return _json(row | dict(fields or {})) + b"\n", after, context
+        for column, value in own.items():
+            if value is not None:
+                row[column] = _to_json_value(value)
+        if fields:
+            row |= _to_json_value(dict(fields))
+        return _json(row) + b"\n", after, context
 
     def _open(self) -> None:
         """Opens the file and recovers the state from its end.
@@ -400,7 +408,7 @@ class Recorder:
             if state is None:
                 about = {
                     "tracekit.version": VERSION,
-                    "tracekit.run": json.loads(self._run.to_json()),
+                    "tracekit.run": _to_json_value(json.loads(self._run.to_json())),
                 }
                 self._write(_json(about) + b"\n")
             start = b"" if torn is None else b"\n"
@@ -455,31 +463,55 @@ def _child(path: Path, process: str, run: Run, time_ns: Callable[[], int]) -> Re
 
 
 def _json(row: dict[str, Any]) -> bytes:
+    """Writes a row whose values have been through `_to_json_value`."""
     try:
-        line = orjson.dumps(row)
-        return line if b"null" not in line else orjson.dumps(_finite(row))
-    except TypeError:
-        # For integers beyond 64 bits and invalid Unicode. A reader skips such a field, but keeps
-        # the event.
-        return json.dumps(_finite(row), ensure_ascii=False).encode("utf-8", "replace")
+        return msgspec.json.encode(row)
+    except TypeError, UnicodeEncodeError:
+        # msgspec refuses invalid Unicode, and subclasses of str, int and float.
+        return json.dumps(row, ensure_ascii=False).encode("utf-8", "replace")
 
 
-def _finite(value: Any) -> Any:
-    """Replaces NaN and infinities by strings.
+def _to_json_value(value: Any) -> Any:
+    """Converts a caller's value to JSON's types, or raises TypeError.
 
-    JSON has no numbers for them, and orjson would write null.
+    msgspec would write NaN as null, bytes as base64, and a set in an order that differs between
+    processes. Equal values could then look different, and different ones equal.
     """
+    if type(value) in _SCALARS:
+        return value
     if isinstance(value, float):
         return value if isfinite(value) else json.dumps(value)
-    if dataclasses.is_dataclass(value):
-        value = {
-            f.name: getattr(value, f.name)
-            for f in dataclasses.fields(value)
-            if not f.name.startswith("_")
-        }
-    if isinstance(value, Mapping):
-        return {name: _finite(member) for name, member in value.items()}
-    return [_finite(member) for member in value] if isinstance(value, list | tuple) else value
+    if isinstance(value, (list, tuple)):
+        if _SCALARS.issuperset(map(type, value)):
+            return value
+        return [_to_json_value(member) for member in value]
+    if isinstance(value, (dict, Mapping)):  # The test for dict is much faster.
+        members = {}
+        for key, member in value.items():
+            name = key if type(key) is str else _to_json_key(key)
+            members[name] = member if type(member) in _SCALARS else _to_json_value(member)
+        return members
+    if isinstance(value, Enum):
+        return _to_json_value(value.value)
+    if isinstance(value, str | int):
+        return value
+    if isinstance(value, datetime.date | datetime.time):
+        return value.isoformat()
+    if isinstance(value, UUID):
+        return str(value)
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        names = [field.name for field in dataclasses.fields(value)]
+        public = {name: getattr(value, name) for name in names if not name.startswith("_")}
+        return _to_json_value(public)
+    raise TypeError(f"JSON cannot hold a value of type {type(value).__name__}")
+
+
+def _to_json_key(key: Any) -> str:
+    if isinstance(key, str):
+        return key
+    if key is None or isinstance(key, int | float):
+        return json.dumps(key)
+    raise TypeError(f"JSON cannot hold a key of type {type(key).__name__}")
 
 
 _LIVE: weakref.WeakSet[Recorder] = weakref.WeakSet()

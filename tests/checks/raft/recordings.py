@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import orjson
+import msgspec
 
 from tracekit.inputs.open.text import read_text
 from tracekit.trace.builder import TraceBuilder
@@ -37,7 +37,7 @@ def etcd(path: Path) -> Trace:
     """A recording of the etcd library (``raft/etcd-raft-*.jsonl.gz``)."""
     builder = TraceBuilder()
     for number, line in enumerate(read_text(path).splitlines(), 1):
-        e = orjson.loads(line)
+        e = msgspec.json.decode(line)
         row = _row(e["name"], str(e["nid"]), path, number) | {
             "index": e["seq"], "raft.term": e["term"], "raft.role": ROLES[e["role"]], "raft.commit": e["commit"],
             "raft.vote": str(e["vote"]) if e["vote"] else "", "raft.last_index": e["plast"],
@@ -68,7 +68,7 @@ def pysyncobj(path: Path) -> Trace:
     """A recording of PySyncObj (``pysyncobj/*.jsonl``)."""
     builder = TraceBuilder()
     for number, line in enumerate(read_text(path).splitlines(), 1):
-        e = orjson.loads(line)
+        e = msgspec.json.decode(line)
         row = _row(e["name"], e["node"], path, number) | {
             "index": e["seq"], "time_ns": e["ts"], "raft.term": e["term"], "raft.role": ROLES[e["role"]],
             "raft.vote": e["vote"], "raft.commit": e["commit"], "raft.last_index": e["last"],

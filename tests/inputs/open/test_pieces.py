@@ -8,8 +8,8 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
+import msgspec
 import numpy as np
-import orjson
 import pytest
 
 from tests.inputs.open import odd_texts
@@ -135,7 +135,7 @@ def test_the_kernel_accepts_only_json_and_writes_it_as_the_encoder_does(work: in
     canonical = json_cells.Cells.of(source, kind, found, accepted).canonical().to_pylist()
     assert len(accepted) > 1500
     for row, written in zip(accepted.tolist(), canonical, strict=True):
-        orjson.loads(texts[row])
+        msgspec.json.decode(texts[row])
         assert written == scan._canonical_json(json.dumps(json.loads(texts[row]))), texts[row]
 
 

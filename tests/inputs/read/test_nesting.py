@@ -12,7 +12,7 @@ import tracekit
 from tracekit.errors import TracekitError
 
 DEPTHS = [400, 900, 1000, 20_000]
-"""Python's and orjson's parsers and writers give up at different depths around 1,000."""
+"""Parsers and writers give up at different depths around 1,000."""
 EVENT = '{"process":"a","kind":"internal"}\n'
 pytestmark = pytest.mark.parametrize("depth", DEPTHS)
 

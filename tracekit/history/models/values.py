@@ -6,13 +6,15 @@ import bisect
 import itertools
 import json
 from collections.abc import Hashable, Sequence
-from dataclasses import field, replace
+from contextlib import suppress
+from dataclasses import field, fields, is_dataclass, replace
+from enum import Enum
 from functools import cached_property
 from typing import Any, NoReturn
 
 import numpy as np
-import orjson
 import pyarrow as pa
+lazy import msgspec
 
 from tracekit.base.arrays import Bool, Bytes, Int64, factorize, unique
 from tracekit.base.arrow_functions import take
@@ -78,13 +80,30 @@ def compared_by_identity(state: Any) -> bool:
 
 
 def shown(value: Any) -> str:
-    """Formats a value for a sentence: ``nil``, ``3``, ``"x"`` or ``[1,2]``."""
+    """Formats a value for a sentence: ``nil``, ``3``, ``"x"`` or ``[1,2]``.
+
+    A value that JSON would disguise, such as bytes, a set or a named tuple, is shown as in Python.
+    """
     if value is None:
         return "nil"
-    try:
-        return orjson.dumps(value).decode()
-    except TypeError:
+    if type(value) is int:
         return written(value)
+    with suppress(TypeError, ValueError, RecursionError):
+        if _has_json_form(value):
+            return msgspec.json.encode(value).decode()
+    return written(value)
+
+
+def _has_json_form(value: Any) -> bool:
+    if value is None or isinstance(value, (str, int, float, Enum)):
+        return True
+    if type(value) is tuple or isinstance(value, list):
+        return all(map(_has_json_form, value))
+    if isinstance(value, dict):
+        return all(type(key) is str and _has_json_form(member) for key, member in value.items())
+    if is_dataclass(value) and not isinstance(value, type):
+        return all(_has_json_form(getattr(value, one.name)) for one in fields(value))
+    return False
 
 
 def written(value: Any) -> str:
@@ -235,8 +254,8 @@ class Values:
             return (state,)
         if state != ABSENT and not self.is_text(state):
             return ()
-        old = "" if state == ABSENT else orjson.loads(self.texts[state])
-        new = orjson.dumps(old + orjson.loads(self.texts[argument])).decode()
+        old = "" if state == ABSENT else msgspec.json.decode(self.texts[state])
+        new = msgspec.json.encode(old + msgspec.json.decode(self.texts[argument])).decode()
         if self.demanded is not None:
             expected = self._demanded_texts
             unclosed = new[:-1]
@@ -266,7 +285,7 @@ class Values:
         if self.numbers is not None or not self.texts[code].startswith('"'):
             return False
         try:
-            return isinstance(orjson.loads(self.texts[code]), str)
+            return isinstance(msgspec.json.decode(self.texts[code]), str)
         except ValueError:  # This is not JSON, so it is treated as an opaque value.
             return False
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -9,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import orjson
 
 from tracekit.base.arrays import Int64, concat, isin, unique
 from tracekit.base.locations import parse_error_place
@@ -71,9 +71,8 @@ class Stream:
         """
         first = len(self.context) + 1
         own = range(first, sys.maxsize if is_last else first + lines)
-        scope = ChunkScope(
-            at, True, own, self.is_start, is_last, orjson.loads(orjson.dumps(self.memory))
-        )
+        memory = json.loads(json.dumps(self.memory))  # a copy, as a checkpoint would restore it
+        scope = ChunkScope(at, True, own, self.is_start, is_last, memory)
         try:
             reading = self.adapter.read(MemoryPath.of_file(self.path, raw.text), raw, scope)
         except TracekitError as error:

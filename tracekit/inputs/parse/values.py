@@ -6,14 +6,12 @@ Conversions run once per distinct value instead of once per row.
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable, Collection, Sequence
 from functools import cached_property
 from itertools import compress
 from typing import Any
 
 import numpy as np
-import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
@@ -22,7 +20,7 @@ from tracekit.base import exact_json
 from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.exact_json import EXACT, UNUSUAL_NUMBER, whole
 from tracekit.base.immutable import immutable
-from tracekit.base.nesting import MAX_DEPTH, too_deep
+from tracekit.base.nesting import MAX_DEPTH, parse_json, too_deep
 from tracekit.history.canonical import json_text
 from tracekit.trace.columns import Column, from_arrow, matching, numbers_of
 
@@ -30,7 +28,7 @@ Codes = NDArray[np.int32]
 
 SAMPLE = 200
 LONG = 1 << 16
-_NOT_FOR_ORJSON = re.compile(r"[0-9]{20}|-[0-9]{19}|[0-9][.eE]|NaN|Infinity")
+_FLOAT = r"[0-9][.eE]|NaN|Infinity"
 
 
 @immutable
@@ -403,8 +401,8 @@ def _parse_all(distinct: pa.StringArray) -> Any:
     texts = distinct.to_pylist()
     try:
         joined = f"[{','.join(texts)}]"
-        plain = not pc.any(pc.match_substring_regex(distinct, _NOT_FOR_ORJSON.pattern)).as_py()
-        return orjson.loads(joined) if plain else _DECODER.decode(joined)
+        plain = not pc.any(pc.match_substring_regex(distinct, _FLOAT)).as_py()
+        return parse_json(joined.encode()) if plain else _DECODER.decode(joined)
     except ValueError, RecursionError:
         return [text if too_deep(text) else parse(text) for text in texts]
 

@@ -12,8 +12,8 @@ from functools import wraps
 from typing import Any
 
 import numpy as np
-import orjson
 from numpy.typing import NDArray
+lazy import msgspec
 lazy from plotly.graph_objects import Figure
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
@@ -64,7 +64,12 @@ def charts_as_json(execution: Execution) -> bytes:
     It does without Plotly, which takes longer to load than the charts take to compute.
     """
     drawn = list(_draw_all(execution).values())
-    return orjson.dumps(drawn, default=lambda numbers: numbers.tolist()) if drawn else b""
+    return msgspec.json.encode(drawn, enc_hook=_as_builtin) if drawn else b""
+
+
+def _as_builtin(value: Any) -> Any:
+    """Converts what msgspec refuses: NumPy's arrays and numbers, and subclasses of str."""
+    return str(value) if isinstance(value, str) else value.tolist()
 
 
 def _draw_all(execution: Execution) -> dict[str, Chart]:

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any, TypeGuard
 
-import orjson
+lazy import msgspec
 
 from tracekit.trace.schema import NEMESIS
 
@@ -40,7 +40,7 @@ class Context:
 
     def text(self) -> str:
         """Returns the context as printable ASCII, suitable for an HTTP header."""
-        entry = orjson.dumps(
+        entry = msgspec.json.encode(
             {
                 "process": self.process,
                 "message": self.message,
@@ -66,7 +66,7 @@ def parse_context(text: object) -> Context | str:
         return f"longer than {MAX_LENGTH} characters"
 
     try:
-        entry = orjson.loads(text)
+        entry = msgspec.json.decode(text)
     except ValueError, RecursionError:
         return "not JSON"
     if not isinstance(entry, dict):

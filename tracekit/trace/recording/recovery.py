@@ -8,9 +8,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-import orjson
-
 from tracekit.base.descriptors import try_lock
+from tracekit.base.nesting import parse_json
 from tracekit.errors import TracekitError
 from tracekit.trace.recording.context import Context
 from tracekit.trace.schema import NEMESIS
@@ -120,7 +119,7 @@ def _read(file: int, start: int, end: int) -> bytes:
 
 def _event(line: bytes) -> dict[str, Any] | None:
     try:
-        row = orjson.loads(line)
+        row = parse_json(line)
     except ValueError:
         return None
     return row if isinstance(row, dict) and "kind" in row else None

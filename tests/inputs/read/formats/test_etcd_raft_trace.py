@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import orjson
+import msgspec
 import pytest
 from hypothesis import given
 
@@ -41,7 +41,9 @@ def message(kind: str, sender: str, receiver: str, **rest: Any) -> dict[str, Any
 
 def read(tmp_path: Path, lines: list[Any]) -> Trace:
     path = tmp_path / "x.ndjson"
-    path.write_bytes(b"\n".join(e if isinstance(e, bytes) else orjson.dumps(e) for e in lines))
+    path.write_bytes(
+        b"\n".join(e if isinstance(e, bytes) else msgspec.json.encode(e) for e in lines)
+    )
     [trace] = FORMAT.read(path)
     return trace
 
@@ -198,7 +200,7 @@ def test_a_long_log_takes_no_memory(tmp_path: Path) -> None:
 
 
 @examples(100)
-@given(damaged(b"\n".join(map(orjson.dumps, appended() * 2))))
+@given(damaged(b"\n".join(map(msgspec.json.encode, appended() * 2))))
 def test_fuzzed_input_does_not_crash_the_reader(
     tmp_path_factory: pytest.TempPathFactory, data: bytes
 ) -> None:

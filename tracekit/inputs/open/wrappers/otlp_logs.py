@@ -16,11 +16,12 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
-import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
+lazy import msgspec
 
 from tracekit.base.arrays import Int64, order_by
+from tracekit.base.nesting import parse_json
 from tracekit.base.words import count
 from tracekit.inputs.open.text import head_of, read_text
 from tracekit.inputs.open.wrappers.lines import UnwrappedLines
@@ -64,11 +65,7 @@ def read_log_records(path: Path) -> LogRecords:
             if batch.damage or LOGS_LOST in batch.resource:
                 losses.append(Loss(1, 1, DAMAGED if batch.damage else REFUSED, batch.damage))
             service, instance = service_of(batch.resource)
-            try:
-                flat = [_flatten(record, service, instance) for record in batch.records]
-            except orjson.JSONEncodeError as error:
-                losses.append(Loss(1, 1, DAMAGED, str(error)))
-                continue
+            flat = [_flatten(record, service, instance) for record in batch.records]
 
             # An exporter that gets no response sends its batch again.
             digest = hashlib.sha256(b"".join([repr(batch.resource).encode(), *flat])).digest()
@@ -141,21 +138,20 @@ def _flatten(record: Record, service: str, instance: str) -> bytes:
     for key, digits in (("trace_id", record.trace), ("span_id", record.span)):
         if digits.strip("0"):
             fields.setdefault(key, digits)
-    # The copy frees the spare room of orjson's buffer.
-    return bytes(memoryview(orjson.dumps(fields)))
+    return msgspec.json.encode(fields)
 
 
 def _split_body(body: Any) -> tuple[Any, dict[str, Any]]:
     """Returns a body's message, and its other members if it is a map or a line of JSON."""
     if isinstance(body, str) and body.startswith("{"):
-        with suppress(orjson.JSONDecodeError):
-            body = orjson.loads(body)
+        with suppress(ValueError):
+            body = parse_json(body.encode())
     if isinstance(body, dict):
         members = dict(body)
         return members.pop("msg" if "msg" in members else "message", ""), members
     if body is None or isinstance(body, str):
         return body, {}
-    return orjson.dumps(body).decode(), {}
+    return msgspec.json.encode(body).decode(), {}
 
 
 def _name_severity(severity: Any) -> str:

@@ -14,12 +14,12 @@ from itertools import pairwise
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
-import orjson
 lazy from google.protobuf.message import DecodeError
 lazy from opentelemetry.proto.logs.v1.logs_pb2 import ResourceLogs
 lazy from opentelemetry.proto.metrics.v1.metrics_pb2 import ResourceMetrics
 lazy from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans
 
+from tracekit.base.nesting import parse_json
 from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.wrappers.otlp_values import (
     hexadecimal,
@@ -82,8 +82,8 @@ def _parse_request(text: bytes) -> tuple[dict[str, Any], bytes]:
     """Returns the request with which a text starts, and what could not be parsed."""
     without_closing = text.rstrip(b",]` \t\r\n")  # It may be in an array or a code block.
     for end in (len(without_closing), text.find(b"\n") + 1):
-        with suppress(orjson.JSONDecodeError):
-            return dict(orjson.loads(text[:end])), text[end:]
+        with suppress(ValueError, TypeError):
+            return dict(parse_json(text[:end])), text[end:]
     return {}, text
 
 

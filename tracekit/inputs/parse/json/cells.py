@@ -7,9 +7,9 @@ from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
-import orjson
 import pyarrow as pa
 from numpy.typing import NDArray
+lazy import msgspec
 
 from tracekit.base import exact_json
 from tracekit.base.arrays import Bool, Int8, Int64, inverse_permutation
@@ -26,8 +26,6 @@ BULK_FROM = 1 << 20
 """Shorter files are parsed value by value, which is faster than loading the kernels."""
 MAX_CELLS = 1 << 23
 """Objects are not split in bulk if their number times that of their different keys exceeds this."""
-NOT_FOR_ORJSON = rf"\d{{20}}|-\d{{19}}|{UNUSUAL_NUMBER}"
-"""Finds the numbers that orjson may round or respell."""
 
 
 class JsonText:
@@ -65,7 +63,7 @@ class JsonText:
         if not good.all():
             kind[:known, ~good] = ABSENT
         names = {
-            orjson.loads(self.data[start:end]): key
+            msgspec.json.decode(self.data[start:end]): key
             for key, (start, end) in enumerate(keys[:known, :2].tolist())
         }
         return Members(self, names, good, kind[:known], cells) if len(names) == known else None
@@ -259,7 +257,7 @@ class Cells(NamedTuple):
 
 
 def _parse_all(texts: pa.Array) -> list[Any]:
-    loads = exact_json.loads if matching(texts, NOT_FOR_ORJSON).any() else orjson.loads
+    loads = exact_json.loads if matching(texts, UNUSUAL_NUMBER).any() else msgspec.json.decode
     values: list[Any] = loads(b"[%b]" % b",".join(texts.cast(pa.large_binary()).to_pylist()))
     return values
 
@@ -270,6 +268,6 @@ def unescape(texts: pa.Array) -> pa.Array:
     if not data or b"\\" not in data.to_pybytes():
         return texts
     return pa.array(
-        orjson.loads(b'["%b"]' % b'","'.join(texts.cast(pa.large_binary()).to_pylist())),
+        msgspec.json.decode(b'["%b"]' % b'","'.join(texts.cast(pa.large_binary()).to_pylist())),
         pa.string(),
     )

@@ -14,13 +14,13 @@ from itertools import accumulate
 from typing import Any, NamedTuple
 
 import numpy as np
-import orjson
 import pyarrow as pa
+lazy import msgspec
 
 from tracekit.base import exact_json
 from tracekit.base.arrays import Int64
 from tracekit.base.arrow_functions import match_regex
-from tracekit.inputs.parse.json.cells import NOT_FOR_ORJSON, JsonText, Members
+from tracekit.inputs.parse.json.cells import JsonText, Members
 from tracekit.trace.columns import matching, numbers_of
 
 REPEATED_KEY = "the object has two different values for {}"
@@ -89,19 +89,19 @@ def is_start_of_object(line: str) -> bool:
 
 def parse_lines(lines: list[bytes]) -> list[dict[str, Any] | None]:
     """Does what `parse_object` does for each line, several times as fast."""
-    needs_care = matching(pa.array(lines, pa.large_binary()), NOT_FOR_ORJSON).tolist()
+    needs_care = matching(pa.array(lines, pa.large_binary()), exact_json.UNUSUAL_NUMBER).tolist()
     rows = []
     for line, is_unusual in zip(lines, needs_care, strict=True):
         try:
-            row = parse_object(line) if is_unusual else orjson.loads(line)
-        except ValueError:
+            row = parse_object(line) if is_unusual else msgspec.json.decode(line)
+        except ValueError, RecursionError:
             row = parse_object(line)
         rows.append(row if type(row) is dict else None)
     return rows
 
 
-def _spell(numeral: exact_json.Numeral) -> orjson.Fragment:
-    return orjson.Fragment(numeral.text)
+def _spell(numeral: exact_json.Numeral) -> msgspec.Raw:
+    return msgspec.Raw(numeral.text)
 
 
 def write_json(value: Any) -> bytes:
@@ -109,10 +109,7 @@ def write_json(value: Any) -> bytes:
 
     Raises RecursionError.
     """
-    try:
-        return orjson.dumps(value, default=_spell)
-    except TypeError:  # An integer has more than 64 bits, or the value is very deep.
-        return exact_json.dumps(value, sort_keys=False).encode()
+    return msgspec.json.encode(value, enc_hook=_spell)
 
 
 def repeated_keys(objects: pa.Array, keys: Collection[str]) -> dict[int, str]:

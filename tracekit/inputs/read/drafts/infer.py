@@ -15,12 +15,13 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
+lazy import msgspec
 
 from tracekit.base.arrays import difference
 from tracekit.base.immutable import immutable_value
+from tracekit.base.nesting import parse_json
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.files import size_of
@@ -527,7 +528,7 @@ def _remove_absent(table: LogTable) -> list[str]:
     table.columns = {
         path: values.only(~values.among(markers)) for path, values in table.columns.items()
     }
-    return [f"absent = {orjson.dumps(markers).decode()}"] if markers else []
+    return [f"absent = {msgspec.json.encode(markers).decode()}"] if markers else []
 
 
 def _layouts(path: Path, lines: Sequence[str]) -> Iterator[tuple[list[str], list[str]]]:
@@ -646,10 +647,11 @@ def _header(lines: Sequence[str]) -> list[str]:
 
 
 def _json(text: str | bytes) -> Any:
+    data = text.encode() if isinstance(text, str) else text
     try:
-        return orjson.loads(text)
-    except orjson.JSONDecodeError:
-        return parse_object(text.encode() if isinstance(text, str) else text)
+        return parse_json(data)
+    except ValueError:
+        return parse_object(data)
 
 
 def _paths(row: Mapping[str, Any], before: str = "", depth: int = 0) -> Iterator[str]:

@@ -22,8 +22,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import orjson
-
+from tracekit.base.nesting import parse_json
 from tracekit.base.statements import Assumed
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
@@ -221,7 +220,7 @@ def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
     after_gap = False
     for number, line in numbered_lines(data):
         try:
-            raw = orjson.loads(line) if line.startswith(b"{") or b'"current_view"' in line else {}
+            raw = parse_json(line) if line.startswith(b"{") or b'"current_view"' in line else {}
             if raw.get("tag") not in ("raft_trace", "tla"):
                 if line.strip():
                     rejects.add(number, NOT_AN_EVENT, line.decode("utf-8", "replace"))

@@ -15,9 +15,9 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import orjson
 import pyarrow as pa
 
+from tracekit.base.nesting import parse_json
 from tracekit.history.canonical import json_text
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import constant
@@ -82,8 +82,8 @@ def read(path: Path) -> list[Trace]:
 def _event(line: bytes) -> dict[str, Any] | int | str:
     """Returns a line's event, or the number of nodes, or the reason why it is neither."""
     try:
-        row = orjson.loads(line)
-    except orjson.JSONDecodeError:
+        row = parse_json(line)
+    except ValueError:
         return NOT_JSON
     if not isinstance(row, dict):
         return "not an object"

@@ -11,10 +11,10 @@ from functools import cache
 from typing import Any
 
 import numpy as np
-import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 lazy import duckdb
+lazy import msgspec
 
 from tracekit.base.arrays import Int64, concat
 from tracekit.base.exact_json import EXACT
@@ -182,7 +182,7 @@ def json_objects(table: pa.Table, at: str) -> pa.Array:
     parts: list[pa.Array | pa.Scalar] = []
     for name, column in zip(table.column_names, table.columns, strict=True):
         opening = "," if parts else "{"
-        parts.append(_large(f"{opening}{orjson.dumps(name).decode()}:"))
+        parts.append(_large(f"{opening}{msgspec.json.encode(name).decode()}:"))
         parts.append(_json_values(_simplify(column), at).cast(pa.large_string()).fill_null("null"))
     return pc.binary_join_element_wise(*parts, _large("}"), _large(""))
 

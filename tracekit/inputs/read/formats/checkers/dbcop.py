@@ -16,11 +16,12 @@ from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
-import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
+lazy import msgspec
 
 from tracekit.base.arrays import Int64
+from tracekit.base.nesting import parse_json
 from tracekit.base.words import shorten
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.text import clean_text, read_text
@@ -147,7 +148,7 @@ def _json_sessions(path: Path, data: bytes) -> bytes:
     txn, grammar = _json_grammar()
     start = data.find(b"[")
     end = data.rfind(b"]") + 1
-    with suppress(orjson.JSONDecodeError):
+    with suppress(ValueError):
         is_plain = pc.match_substring_regex(
             pa.scalar(data[start:end], pa.large_binary()), f"^{grammar}$"
         )
@@ -156,25 +157,33 @@ def _json_sessions(path: Path, data: bytes) -> bytes:
 
     try:
         sessions = _json_data(data)
-        data = orjson.dumps(sessions, option=orjson.OPT_SORT_KEYS)
-    except (orjson.JSONDecodeError, orjson.JSONEncodeError) as error:
-        raise malformed(str(path), str(error), "JSON") from None
+    except ValueError as error:
+        raise malformed(_locate_error(path, data, error), str(error), "JSON") from None
 
     if not isinstance(sessions, list) or not all(isinstance(session, list) for session in sessions):
         raise malformed(str(path), "no list of sessions", JSON)
     for number, session in enumerate(sessions, 1):
         for place, one in enumerate(session, 1):
-            text = orjson.dumps(one, option=orjson.OPT_SORT_KEYS).decode()
+            text = msgspec.json.encode(one, order="sorted").decode()
             if not re.fullmatch(txn, text):
                 raise malformed(
                     f"{path}, session {number}, transaction {place}", shorten(text), JSON[2:-2]
                 )
-    return data
+    return msgspec.json.encode(sessions, order="sorted")
+
+
+def _locate_error(path: Path, data: bytes, error: ValueError) -> str:
+    """Returns the file, with the line if msgspec's message names a byte."""
+    offset = re.search(r"\(byte (\d+)\)", str(error))
+    if offset is None:
+        return str(path)
+    line = data.count(b"\n", 0, int(offset[1])) + 1
+    return f"{path}, line {line}"
 
 
 def _json_data(data: bytes) -> object:
     with collector_paused():
-        history = orjson.loads(data)
+        history = parse_json(data)
     return history.get("data") if isinstance(history, dict) else history
 
 

@@ -16,9 +16,10 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
-import orjson
+lazy import msgspec
 
 from tracekit.base import shell
+from tracekit.base.nesting import parse_json
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
@@ -158,7 +159,7 @@ def _read_file(
     for line, text in _records(data):
         origin = {"source": source, "line": line}
         try:
-            record = orjson.loads(text)
+            record = parse_json(text)
             if "Request" in record:
                 for row in list(_watch(record, flags_creation)):
                     builder.add({"process": watcher, "kind": "internal", **origin, **row})
@@ -226,10 +227,10 @@ def _change(event: Any, flags_creation: bool) -> Row:
         "watch.key": typed(event["Key"], str),
         "watch.revision": natural(event["Revision"]),
         "watch.type": kind,
-        "watch.value": orjson.dumps(_value(event)).decode() if has_value else None,
+        "watch.value": msgspec.json.encode(_value(event)).decode() if has_value else None,
         "watch.created": typed(event.get("IsCreate", False), bool) if flags_creation else None,
         "watch.previous_revision": natural(before.get("ModRevision", 0)) if before else None,
-        "watch.previous_value": orjson.dumps(_value(before)).decode() if before else None,
+        "watch.previous_value": msgspec.json.encode(_value(before)).decode() if before else None,
     }
 
 
@@ -355,7 +356,7 @@ def _history(requests: list[Request]) -> Iterator[Row]:
             cas = (key, expects) in values
             op += 1
             row = {**request.origin, "op": op, "f": "cas" if cas else f, "key": key}
-            text = orjson.dumps([values[key, expects], value] if cas else value).decode()
+            text = msgspec.json.encode([values[key, expects], value] if cas else value).decode()
             yield {
                 **row,
                 "kind": "invoke",
@@ -380,7 +381,7 @@ def _history(requests: list[Request]) -> Iterator[Row]:
                 "time_ns": revocation.start,
                 "f": "cas",
                 "key": access.key,
-                "value": orjson.dumps([access.value, None]).decode(),
+                "value": msgspec.json.encode([access.value, None]).decode(),
             }
 
 

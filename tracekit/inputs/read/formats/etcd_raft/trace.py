@@ -23,9 +23,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-import orjson
-
-from tracekit.base.nesting import TOO_DEEP, too_deep
+from tracekit.base.nesting import TOO_DEEP, parse_json, too_deep
 from tracekit.base.statements import Assumed
 from tracekit.base.words import count
 from tracekit.inputs.open.text import first_line, read_text
@@ -237,8 +235,8 @@ def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
 def _event(line: bytes, number: int, *, unterminated: bool = False) -> Event | str:
     """Returns a line's event, or the reason to skip the line."""
     try:
-        raw = orjson.loads(line)
-    except orjson.JSONDecodeError:
+        raw = parse_json(line)
+    except ValueError:
         if not line.startswith(b"{") and b'"nid"' not in line:
             return NOT_AN_EVENT
         if too_deep(line.decode("utf-8", "replace")):

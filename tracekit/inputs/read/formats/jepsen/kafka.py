@@ -15,10 +15,11 @@ from dataclasses import replace
 from typing import Any
 
 import numpy as np
-import orjson
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.nesting import parse_json
 from tracekit.base.statements import Assumed
+from tracekit.history.canonical import json_text
 from tracekit.history.operations import Outcome, operations_of
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.columns import Source
@@ -175,13 +176,12 @@ class _Client:
         if kind is Kind.FAULT:
             yield {"kind": "fault", "name": operation.get("name")}
         elif f == "assign" and kind is Kind.OK:
-            yield from self._assign(
-                set(map(_partition, orjson.loads(value or "[]"))), operation.get(SEEKS) == "true"
-            )
+            keys = parse_json(value.encode()) if value else []
+            yield from self._assign(set(map(_partition, keys)), operation.get(SEEKS) == "true")
         elif f in ("assign", "subscribe") and kind is not Kind.FAIL:
             self.assigned = set()
         elif f in CALLS and value is not None:
-            for name, *arguments in orjson.loads(value):
+            for name, *arguments in parse_json(value.encode()):
                 if name not in ("send", "poll"):
                     raise ValueError(name)
                 yield from (
@@ -238,4 +238,4 @@ def _partition(key: Any) -> str:
 
 def _text(value: Any) -> str:
     """Returns a key or record as a string, because the keys of a poll's map are strings in JSON."""
-    return value if isinstance(value, str) else orjson.dumps(value).decode()
+    return value if isinstance(value, str) else json_text(value)

@@ -11,9 +11,10 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-import orjson
 import pyarrow as pa
+lazy import msgspec
 
+from tracekit.base.nesting import parse_json
 from tracekit.base.statements import Assumed, Statement
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.provenance.guesses import Alternative, Guess
@@ -61,6 +62,6 @@ def _unquote(column: AnyColumn | None, sign: str) -> Column:
         raise ValueError("the values are not quoted twice")
     texts = []
     for quoted in column.texts:
-        texts.append(orjson.loads(quoted.as_py()))
-        orjson.loads(texts[-1])
+        texts.append(msgspec.json.decode(quoted.as_py()))
+        parse_json(texts[-1].encode())
     return column.replace(texts=pa.array(texts, pa.string()))

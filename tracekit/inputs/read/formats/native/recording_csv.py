@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import Any, cast
 
 import numpy as np
-import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base import exact_json, spreadsheet
 from tracekit.base.arrays import Int64
+from tracekit.base.nesting import parse_json
 from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
@@ -284,7 +284,7 @@ def _read_metadata(pieces: list[Column], lines: Int64, metadata: Metadata) -> No
     for row in np.flatnonzero(has_text).tolist():
         text = "".join(str(piece.at(row) or "") for piece in pieces)
         try:
-            metadata.begin(dict(orjson.loads(text)), int(lines[row]))
+            metadata.begin(dict(parse_json(text.encode())), int(lines[row]))
         except ValueError, TypeError:
             raise TracekitError(
                 "TK107",
@@ -349,7 +349,7 @@ def _add(field: Field, cells: pa.Array, batch: Any) -> None:
         field.extend(batch)
         return
     parsed = []
-    needs_care = matching(cells, json_cells.NOT_FOR_ORJSON).tolist()
+    needs_care = matching(cells, exact_json.UNUSUAL_NUMBER).tolist()
     for row, text in enumerate(cells.to_pylist()):
         try:
             parsed.append(_parse_cell(field, text, needs_care[row]) if text else None)
@@ -364,7 +364,7 @@ def _parse_cell(field: Field, text: str, needs_care: bool) -> Any:
     if isinstance(field, Values) and field.want == Type.TEXTS and text != "null":
         return parse_printed(text, str)
     try:
-        value = orjson.loads(_WORDS.get(text, text))
+        value = parse_json(_WORDS.get(text, text).encode())
     except ValueError:
         return parse_printed_steps(text) if isinstance(field, Objects) else parse_printed(text)
     return exact_json.loads(text) if needs_care else value

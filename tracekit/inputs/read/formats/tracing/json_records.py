@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import orjson
 from numpy.typing import NDArray
 
 from tracekit.base.immutable import immutable
+from tracekit.base.nesting import parse_json
 from tracekit.base.words import SHOWN
 from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.open.files import read_block
@@ -304,8 +304,8 @@ def _split_records(piece: bytes, records: int) -> list[bytes | None]:
 def loads(text: bytes) -> Any:
     """Parses JSON, or returns None if it is invalid."""
     try:
-        return orjson.loads(text)
-    except orjson.JSONDecodeError:
+        return parse_json(text)
+    except ValueError:
         decoded = as_utf8(text)
         return loads(decoded) if decoded != text else None
 
