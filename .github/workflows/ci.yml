@@ -43,9 +43,6 @@ jobs:
           persist-credentials: false
       - name: Let the tests read the commit, although root does not own the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # orjson's wheel for Python 3.15 needs a newer glibc than Debian 12 has, so pip compiles it.
-      - if: matrix.stage != 'js'
-        uses: dtolnay/rust-toolchain@stable
       - if: matrix.stage == 'js'
         uses: actions/setup-node@v6
         with:
@@ -74,5 +71,5 @@ jobs:
           python-version-file: .python-version
           cache: pip
           cache-dependency-path: pyproject.toml
-      - run: python -m pip install -q ".[test]"
+      - run: python -m pip install -q --only-binary :all: ".[test]"
       - run: pytest -q

@@ -49,6 +49,8 @@ def main(pins: list[str], folder: Path, tests: list[str]) -> int:
         "pip",
         "install",
         "-q",
+        "--only-binary=:all:",  # uv does not read pip's settings
+        "--no-binary=tracekit",
         "--python",
         python,
         "-e",
