@@ -374,12 +374,13 @@ class Recorder:
         if name is not None:
             row["name"] = _to_json_value(name)
         row["time_ns"] = _to_json_value(self._time_ns())
-        after = ClockState(seq + 1)
         if self.process != NEMESIS:
             after = self._state.next(self.process, context)
             row["lamport"] = after.lamport
             row["vclock"] = after.vclock
-        elif kind is not Kind.FAULT:
+        elif kind is Kind.FAULT:
+            after = ClockState(seq + 1)
+        else:
             raise ValueError("the pseudo-process nemesis records faults only")
         if kind is Kind.SEND:
             context = Context(self.process, f"{self.process}:{seq}", after.lamport, after.vclock)
@@ -479,18 +480,20 @@ def _to_json_value(value: Any) -> Any:
     """
     if type(value) in _SCALARS:
         return value
-    if isinstance(value, float):
-        return value if isfinite(value) else json.dumps(value)
-    if isinstance(value, (list, tuple)):
-        if _SCALARS.issuperset(map(type, value)):
-            return value
-        return [_to_json_value(member) for member in value]
-    if isinstance(value, (dict, Mapping)):  # The test for dict is much faster.
+    if isinstance(value, dict):
         members = {}
         for key, member in value.items():
             name = key if type(key) is str else _to_json_key(key)
             members[name] = member if type(member) in _SCALARS else _to_json_value(member)
         return members
+    if isinstance(value, (list, tuple)):
+        if _SCALARS.issuperset(map(type, value)):
+            return value
+        return [_to_json_value(member) for member in value]
+    if isinstance(value, float):
+        return value if isfinite(value) else json.dumps(value)
+    if isinstance(value, Mapping):
+        return _to_json_value(dict(value))
     if isinstance(value, Enum):
         return _to_json_value(value.value)
     if isinstance(value, str | int):
