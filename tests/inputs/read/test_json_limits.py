@@ -117,6 +117,5 @@ def test_a_very_deep_log_record_is_a_loss(tmp_path: Path) -> None:
 
 def test_a_syntax_error_in_a_history_of_dbcop_has_its_line(tmp_path: Path) -> None:
     (tmp_path / "history.json").write_text('[\n[\n{"events": oops}\n]\n]\n')
-    with pytest.raises(TracekitError) as caught:
+    with pytest.raises(TracekitError, match="line 3 column 12"):
         tracekit.read_trace(tmp_path / "history.json", "dbcop-json")
-    assert caught.value.at.endswith("history.json, line 3")

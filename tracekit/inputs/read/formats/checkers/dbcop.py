@@ -10,6 +10,7 @@ flag "writes", a key, a value and the flag "succeeded".
 
 from __future__ import annotations
 
+import json
 import re
 import struct
 from contextlib import suppress
@@ -158,7 +159,7 @@ def _json_sessions(path: Path, data: bytes) -> bytes:
     try:
         sessions = _json_data(data)
     except ValueError as error:
-        raise malformed(_locate_error(path, data, error), str(error), "JSON") from None
+        raise malformed(str(path), _describe_error(data, error), "JSON") from None
 
     if not isinstance(sessions, list) or not all(isinstance(session, list) for session in sessions):
         raise malformed(str(path), "no list of sessions", JSON)
@@ -172,13 +173,14 @@ def _json_sessions(path: Path, data: bytes) -> bytes:
     return msgspec.json.encode(sessions, order="sorted")
 
 
-def _locate_error(path: Path, data: bytes, error: ValueError) -> str:
-    """Returns the file, with the line if msgspec's message names a byte."""
-    offset = re.search(r"\(byte (\d+)\)", str(error))
-    if offset is None:
-        return str(path)
-    line = data.count(b"\n", 0, int(offset[1])) + 1
-    return f"{path}, line {line}"
+def _describe_error(data: bytes, error: ValueError) -> str:
+    """Says why a text is not JSON, with the line and column, which msgspec does not give."""
+    with suppress(ValueError, RecursionError):
+        try:
+            json.loads(data)
+        except json.JSONDecodeError as located:
+            return str(located)
+    return str(error)
 
 
 def _json_data(data: bytes) -> object:
