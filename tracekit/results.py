@@ -13,7 +13,6 @@ from enum import StrEnum
 from typing import Any
 
 from tracekit.base.ci_commands import defuse
-from tracekit.base.field_order import accepts_old_order
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.base.statements import Link, code_of, facts_of
 from tracekit.base.words import Style, clean, plain, wrapped
@@ -254,7 +253,6 @@ def _tie(edge: Edge, number: int | None, adjacent: bool) -> str:
     return edge.reason if adjacent else f"{edge.reason} ({earlier})"
 
 
-@accepts_old_order(inserted=("suspected",), old_types={"suspected": int, "applicable": str})
 @public_value
 class CheckResult:
     """What one check found. The analysis fills in `check`, `required` and `seconds`.

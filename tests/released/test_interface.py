@@ -5,7 +5,6 @@ tests/test_cases.py opens the files that the releases stored.
 
 from __future__ import annotations
 
-import dataclasses
 import importlib
 import json
 import pickle
@@ -67,17 +66,7 @@ def test_keywords_override_options():
 @pytest.mark.parametrize(
     "value", [Run(byzantine=("n1",), claims=("raft.*",), model="kv"), CheckResult({"votes": 1})]
 )
-def test_todays_order_of_fields_works(value):
-    assert (
-        type(value)(
-            *(
-                getattr(value, field.name)
-                for field in dataclasses.fields(value)
-                if not field.kw_only
-            )
-        )
-        == value
-    )
+def test_a_public_value_survives_pickling(value):
     assert pickle.loads(pickle.dumps(value)) == value
 
 

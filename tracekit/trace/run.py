@@ -8,7 +8,6 @@ from dataclasses import field, fields, replace
 from fnmatch import fnmatchcase
 from typing import Any
 
-from tracekit.base.field_order import accepts_old_order
 from tracekit.base.immutable import public_value
 from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.base.statements import Statement, Why, facts_of
@@ -54,10 +53,6 @@ def names_check(claim: str, check: str) -> bool:
     return fnmatchcase(check, claim) or family == claim
 
 
-@accepts_old_order(
-    inserted=("byzantine", "undecidable", "unsure", "unread"),
-    old_types={"byzantine": type(None), "claims": str, "undecidable": Mapping},
-)
 @public_value
 class Run:
     """Declared facts about a run. All are optional, and nothing undeclared is assumed silently.
