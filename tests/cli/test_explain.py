@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 from tests.support.manual import ROOT
 from tracekit.base.pages import USUAL_COST
-from tracekit.base.pages.manual import MOVED, contents, manual, read_page
+from tracekit.base.pages.manual import contents, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.explain import OTHER_TOPICS, command
 from tracekit.cli.list_ import command as list_command
@@ -61,7 +61,7 @@ def test_each_listed_topic_opens_its_own_page():
         ("pytest", "The pytest plugin"),
         ("recording", "Instrumenting a program"),
         ("report", "The HTML report"),
-        ("docs/guides/sql.md", "SQL"),
+        ("docs/reference/sql.md", "SQL"),
     ],
 )
 def test_a_page_opens_by_its_name(name, title):
@@ -84,42 +84,6 @@ def test_a_page_opens_by_its_name(name, title):
 @pytest.mark.parametrize("form", ["{}", "guides/{}", "docs/guides/{}.md"])
 def test_a_page_that_has_moved_opens_by_its_released_names(name, form):
     assert read_page(f"reference/{name}") in explain(form.format(name))
-
-
-@pytest.mark.parametrize(
-    ("name", "heading"),
-    [
-        ("databases", "## Databases"),
-        ("shrink", "## Shrink a violation"),
-        ("simulating", "# Simulating protocols"),
-    ],
-)
-@pytest.mark.parametrize("form", ["{}", "guides/{}", "docs/guides/{}.md"])
-def test_a_former_guide_opens_the_page_that_has_its_text(name, heading, form):
-    assert heading in explain(form.format(name)).splitlines()
-
-
-@pytest.mark.parametrize(
-    ("former", "current"),
-    [
-        ("guides/log-formats", "reference/mapping"),
-        ("reference/anomalies", "reference/checks"),
-        ("reference/log-formats", "reference/mapping"),
-        ("reference/mutants", "learn/simulating"),
-        ("reference/order-rules", "concepts/order"),
-        ("reference/outages", "reference/progress"),
-        ("reference/summary", "reference/progress"),
-        ("reference/verdict-rules", "concepts/verdicts"),
-    ],
-)
-def test_a_removed_page_opens_the_page_that_replaces_it(former, current):
-    for name in (former, f"docs/{former}.md", former.partition("/")[2]):
-        assert explain(name).strip() == read_page(current)
-
-
-def test_each_former_name_leads_from_a_removed_page_to_a_current_one():
-    assert set(MOVED).isdisjoint(manual())
-    assert set(MOVED.values()) <= set(manual())
 
 
 def test_an_anomaly_is_explained_from_the_page_of_its_check():

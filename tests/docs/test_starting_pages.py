@@ -5,22 +5,10 @@ import re
 import pytest
 
 from tests.support.manual import ROOT, commands, run_line, shell
-from tracekit.base.pages.manual import contents, find_pages, manual, read_page
+from tracekit.base.pages.manual import contents, manual, read_page
 from tracekit.inputs.find.samples import find_sample, samples
 
 STARTING_PAGES = [name for name in manual() if name.startswith("start/")]
-FORMER_PAGES = {
-    "guides/transactions": "start/isolation",
-    "learn/tour": "manual",
-    "learn/tour/cap": "learn/impossibility",
-    "learn/tour/commit": "start/commit",
-    "learn/tour/consistency": "start/consistency",
-    "learn/tour/flp": "learn/impossibility",
-    "learn/tour/generals": "learn/impossibility",
-    "learn/tour/order": "start/clocks",
-    "learn/tour/raft": "start/raft",
-    "learn/tour/snapshots": "start/snapshots",
-}
 
 
 def test_the_index_lists_all_starting_pages_together():
@@ -56,12 +44,6 @@ def test_correct_raft_keeps_its_promise_under_the_partitions_of_figure_8(tmp_pat
     assert "`raft-kept-entry`" in read_page("start/raft")
     done = shell("tracekit analyze raft-kept-entry", tmp_path)
     assert done.returncode == 0 and re.search("HOLDS +linearizable", done.stdout), done.stdout
-
-
-@pytest.mark.parametrize(("former", "current"), FORMER_PAGES.items())
-def test_a_merged_page_opens_by_its_released_names(former, current):
-    for name in (former, f"docs/{former}.md", former.partition("/")[2]):
-        assert find_pages(name) == [current]
 
 
 def test_only_the_reference_shows_mappings():

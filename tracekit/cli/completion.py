@@ -9,7 +9,7 @@ from click.shell_completion import CompletionItem
 
 from tracekit.inputs.recognize.choice import INFER, NATIVE
 lazy from tracekit import registry
-lazy from tracekit.base.pages.manual import MOVED, manual
+lazy from tracekit.base.pages.manual import manual
 lazy from tracekit.checks.consistency.ladder import FAMILIES
 lazy from tracekit.history.models import choice
 lazy from tracekit.protocols import protocols
@@ -67,6 +67,6 @@ def pages() -> Iterable[str]:
         *sorted({*formats()} - {"infer"}),
         *models(),
         *manual(),
-        *(name.rpartition("/")[2] for name in (*manual(), *MOVED)),
+        *(name.rpartition("/")[2] for name in manual()),
     ]
     return dict.fromkeys([*named, *pages("anomalies"), *pages("errors")])

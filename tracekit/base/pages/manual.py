@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
@@ -12,40 +12,6 @@ from tracekit.base.shipped import shipped
 
 LINK = re.compile(r"\[([^\]]+)\]\((?!https?:)([^)#]*)[^)]*\)")
 """A link within the manual: its text, and the path without the anchor."""
-MOVED = {
-    "guides/databases": "guides/real-systems",
-    "guides/json-logs": "guides/tables",
-    "guides/large-runs": "reference/large-runs",
-    "guides/lines": "reference/lines",
-    "guides/log-formats": "reference/mapping",
-    "guides/plugins": "reference/plugins",
-    "guides/predicates": "reference/predicates",
-    "guides/progress": "reference/progress",
-    "guides/python": "reference/python",
-    "guides/recording": "reference/recording",
-    "guides/shrink": "guides/inspecting",
-    "guides/simulating": "learn/simulating",
-    "guides/sql": "reference/sql",
-    "guides/transactions": "start/isolation",
-    "learn/case-studies": "reference/real-anomalies",
-    "learn/tour": "manual",
-    "learn/tour/cap": "learn/impossibility",
-    "learn/tour/commit": "start/commit",
-    "learn/tour/consistency": "start/consistency",
-    "learn/tour/flp": "learn/impossibility",
-    "learn/tour/generals": "learn/impossibility",
-    "learn/tour/order": "start/clocks",
-    "learn/tour/raft": "start/raft",
-    "learn/tour/snapshots": "start/snapshots",
-    "reference/anomalies": "reference/checks",
-    "reference/log-formats": "reference/mapping",
-    "reference/mutants": "learn/simulating",
-    "reference/order-rules": "concepts/order",
-    "reference/outages": "reference/progress",
-    "reference/summary": "reference/progress",
-    "reference/verdict-rules": "concepts/verdicts",
-}
-"""The full names that pages had in a release, with their current full names."""
 
 
 @cache
@@ -66,18 +32,9 @@ def manual() -> Mapping[str, Path]:
 
 
 def find_pages(name: str) -> list[str]:
-    """The full names of the pages whose path ends with this name, nearest to the top first.
-
-    If there is none, the name may be the end of a path that a page had in a release.
-    """
+    """The full names of the pages whose path ends with this name, nearest to the top first."""
     name = name.removeprefix("docs/").removesuffix(".md").removesuffix("/README")
-    if current := _ending_with(name, manual()):
-        return current
-    return [MOVED[former] for former in _ending_with(name, MOVED)[:1]]
-
-
-def _ending_with(name: str, full_names: Iterable[str]) -> list[str]:
-    matches = (full for full in full_names if f"/{full}".endswith(f"/{name}"))
+    matches = (full for full in manual() if f"/{full}".endswith(f"/{name}"))
     return sorted(matches, key=lambda full: full.count("/"))
 
 
