@@ -84,16 +84,16 @@ def test_the_graph_has_the_events_fields_and_survives_graphml():
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:::pydot")
-def test_the_graph_can_be_drawn_and_its_nodes_still_have_a_name():
+def test_the_graph_can_be_drawn_and_its_nodes_have_the_events_names():
     trace = tracekit.read_trace("raft-two-leaders-in-term")
     graph = tracekit.Execution(trace).happens_before.to_networkx()
     names = {trace.event(row): trace.fields(row).get("name") for row in range(len(trace))}
-    assert dict(graph.nodes(data="name")) == names
+    assert dict(graph.nodes(data="event_name")) == names
     for copy in (graph.copy(), graph.reverse(), pickle.loads(pickle.dumps(graph))):
-        assert {event: node.get("name") for event, node in copy.nodes.items()} == names
+        assert {event: node.get("event_name") for event, node in copy.nodes.items()} == names
 
     numbered = nx.convert_node_labels_to_integers(graph)
-    assert list(nx.get_node_attributes(numbered, "name").values()) == list(
+    assert list(nx.get_node_attributes(numbered, "event_name").values()) == list(
         filter(None, names.values())
     )
     file = io.StringIO()

@@ -1,10 +1,8 @@
-"""The networkx graph of a run's events. Importing this module imports networkx."""
+"""The attributes of the nodes in the networkx graph of a run's events."""
 
 from __future__ import annotations
 
 from typing import Any
-
-import networkx as nx
 
 from tracekit.base.words import clean
 from tracekit.trace.schema import Kind
@@ -15,35 +13,6 @@ NODE_FIELDS = (
 )  # fmt: skip
 EVENT_NAME = "event_name"
 """The attribute with an event's name. pydot refuses a node that has one called ``name``."""
-
-
-class EventAttributes(dict[str, Any]):
-    """A node's attributes. Asking for ``name`` gives `EVENT_NAME`, but listing them does not."""
-
-    def __missing__(self, key: str) -> Any:
-        if key not in self:
-            raise KeyError(key)
-        return self[EVENT_NAME]
-
-    def __contains__(self, key: object) -> bool:
-        return super().__contains__(key) or (key == "name" and EVENT_NAME in self)
-
-    def get(self, key: str, default: Any = None, /) -> Any:
-        """Returns an attribute, or else the default."""
-        try:
-            return self[key]
-        except KeyError:
-            return default
-
-    def copy(self) -> EventAttributes:
-        """Keeps the class, since networkx copies attributes when it relabels nodes."""
-        return EventAttributes(self)
-
-
-class EventGraph(nx.DiGraph):  # type: ignore[misc]
-    """A directed graph whose nodes have `EventAttributes`, as have those of its copies."""
-
-    node_attr_dict_factory = EventAttributes
 
 
 def describe_events(trace: Trace) -> list[dict[str, Any]]:

@@ -711,14 +711,16 @@ class HappensBefore:
         Use it for small traces. Each node has its ``row``, ``process``, ``seq`` and ``kind``, and
         whichever times and clocks it records, under the names of their columns. A vector is text,
         such as ``[2, 0, 1]``, so that the graph can be written as GraphML. The event's name is
-        ``event_name``, since pydot reserves ``name``; asking a node for ``name`` gives it too.
+        ``event_name``, since pydot reserves ``name``.
 
         guesses: also link receives without a known send to their likeliest one. Those edges have
             ``guessed=True``.
         """
-        from tracekit.order.event_graph import EventGraph, describe_events
+        import networkx as nx
 
-        graph = EventGraph()
+        from tracekit.order.event_graph import describe_events
+
+        graph: nx.DiGraph[str] = nx.DiGraph()
         names = [self.trace.event(row) for row in range(len(self.trace))]
         graph.add_nodes_from(zip(names, describe_events(self.trace), strict=True))
         for p in range(len(self.trace.processes)):
