@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from tracekit.api.simulate import simulate
     from tracekit.api.sql import sql
     from tracekit.errors import TracekitError
-    from tracekit.execution import Execution, Options
+    from tracekit.execution import Execution
     from tracekit.history.intervals import Operation
     from tracekit.order import cuts, predicates
     from tracekit.results import CheckResult, Verdict, Violation
@@ -40,7 +40,6 @@ _HOMES = {
     "Operation": "tracekit.history.intervals",
     "TracekitError": "tracekit.errors",
     "Execution": "tracekit.execution",
-    "Options": "tracekit.execution",
     "read_trace": "tracekit.analysis.converting.python_files",
     "read_traces": "tracekit.analysis.converting.python_files",
     "shrink": "tracekit.api.shrink",
@@ -60,7 +59,7 @@ _HOMES = {
 _MODULES = {"cuts": "tracekit.order.cuts", "predicates": "tracekit.order.predicates"}
 
 __all__ = [
-    "CheckFailed", "CheckResult", "Execution", "Operation", "Options", "Recorder", "Result", "Run", "Trace",
+    "CheckFailed", "CheckResult", "Execution", "Operation", "Recorder", "Result", "Run", "Trace",
     "TracekitError", "Verdict", "Violation", "analyze", "assert_holds", "assert_linearizable", "cuts", "predicates",
     "read_trace", "read_traces", "show", "shrink", "simulate", "sql", "write_parquet",
 ]  # fmt: skip

@@ -16,10 +16,11 @@ import pytest
 import tracekit
 from docs.generate.api import public_names
 from tests.support.samples import result_of
-from tracekit import CheckResult, Execution, Options, Run
+from tracekit import CheckResult, Run
 from tracekit.base.pages import pages
 from tracekit.base.pages.manual import read_page
 from tracekit.base.statements import Code
+from tracekit.execution import Execution, Options
 
 HERE = Path(__file__).parent
 VIOLATIONS = dict(
@@ -36,22 +37,23 @@ def test_every_name_in_the_manual_can_be_imported():
         assert all(hasattr(importlib.import_module(module), name) for name in names), module
 
 
-def test_analyze_as_the_first_release_called_it():
-    trace = tracekit.read_trace("history-stale-read")
+def test_analyze_reports_its_progress():
     seen = []
-    arguments = {"check": ["consistency.linearizable"], "expect": None, "command": "my-script"}
-    result = tracekit.analyze(
-        trace=trace, options=None, progress=lambda *step: seen.append(step), **arguments
+    tracekit.analyze(
+        "history-stale-read",
+        checks="consistency.linearizable",
+        progress=lambda *step: seen.append(step),
     )
-    assert (result.verdict, result.command, seen) == (
-        "violated",
-        "my-script",
-        [("consistency.linearizable", 0, 1)],
+    assert seen == [("consistency.linearizable", 0, 1)]
+
+
+def test_analyze_takes_an_execution_with_its_options():
+    trace = tracekit.read_trace("history-stale-read")
+    lenient = Execution(trace, Options(skew_ns=10**12))
+    assert (
+        tracekit.analyze(Execution(trace), checks="consistency.linearizable").verdict == "violated"
     )
-    lenient = Options(skew_ns=10**12)
-    assert tracekit.analyze(trace=trace, options=lenient, **arguments).verdict == "holds"
-    assert tracekit.analyze(Execution(trace), **arguments).verdict == "violated"
-    assert tracekit.analyze(Execution(trace, lenient), **arguments).verdict == "holds"
+    assert tracekit.analyze(lenient, checks="consistency.linearizable").verdict == "holds"
 
 
 def test_keywords_override_options():

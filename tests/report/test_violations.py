@@ -87,19 +87,14 @@ def test_a_limit_comes_with_advice_that_works(monkeypatch):
     sample = SAMPLES / "raft-stale-reads.parquet"
     result = tracekit.analyze(sample)
     page = render_report(result, result.execution)
-    assert (
-        page.count("List 4 of 7 violations")
-        == page.count("Options(listed=7, list_repeats=True)")
-        == 1
-    )
-    assert (
-        len(
-            tracekit.analyze(
-                sample, options=tracekit.Options(listed=7, list_repeats=True)
-            ).violations
-        )
-        == 7
-    )
+    assert page.count("List 4 of 7 violations") == page.count("listed=7)") == 1
+    assert len(tracekit.analyze(sample, listed=7).violations) == 7
+
+
+@pytest.mark.parametrize("listed", [0, "7", None])
+def test_the_limit_must_be_a_positive_integer(listed):
+    with pytest.raises(tracekit.TracekitError, match="invalid number of violations"):
+        tracekit.analyze("history-stale-read", listed=listed)
 
 
 @pytest.mark.slow

@@ -85,8 +85,7 @@ class Settings(TypedDict, total=False):
     repeats: Repeats
     order: Order
     settle: Duration
-    options: Options | None
-    command: str
+    listed: int
     progress: whole.Progress | None
     max_memory: str | int
     engine: str
@@ -94,19 +93,14 @@ class Settings(TypedDict, total=False):
     horizon: int
 
 
-@overload
-def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result: ...
-@overload
-def analyze(*, trace: Source | Execution, **settings: Unpack[Settings]) -> Result: ...
-def analyze(source: Source | Execution | None = None, **settings: Any) -> Result:
+def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result:
     """Checks one run. A violation is part of the result, never an exception.
 
     Parameters
     ----------
     source: a path or the name of a sample; the logs of one run, as paths, a folder or a glob; a
         `Trace` or an `Execution`; a pandas or Arrow table of events or of operations; or a list of
-        operations
-        ``(client, f, key, value, start, end)``, see `Operation`. The keyword ``trace`` means the same.
+        operations ``(client, f, key, value, start, end)``, see `Operation`.
     model: what the operations act on: ``"kv"``, ``"register:initial=0"``, or your own class or
         object with `init` and `step` (docs/reference/models.md). Default: what the run declares, or
         else inferred from the operations.
@@ -135,8 +129,7 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     order: what shows real time in each file: its ``"lines"`` or its ``"times"``.
     repeats: whether identical lines are separate events (``"keep"``) or duplicates (``"drop"``).
     settle: how long the run was left idle at its end.
-    options: several of these settings as one `Options` value. Keywords override it.
-    command: stored in the result, as the command that produced it.
+    listed: describe up to this many violations of each check, even several of one key or anomaly.
     progress: called before each check with its name, the number of checks done, and their total.
     max_memory: a run that is estimated to need more, such as ``"2GB"`` or a number of bytes, is
         checked in parts. Default: what the machine allows. The result's `execution` is then one of
@@ -151,19 +144,14 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     TracekitError: TK1xx and TK2xx for files; TK301 and TK302 for an unknown check or model; TK320
         for any other wrong argument; TK321 for an operation that cannot be read.
     """
-    if source is None and "trace" in settings:
-        source = settings.pop("trace")
-    keywords = cast(Settings, settings)
     try:
-        result = _analyze(cast(Source, source), keywords)
+        result = _analyze(source, settings)
     except TracekitError as error:
         error.at = KEYWORDS.get(error.at or "", error.at)
         raise
     # A new execution keeps the events alive, but not everything that the checks derived from them.
     kept = result.require_execution()
-    result = replace(
-        result, command=keywords.get("command", ""), execution=Execution(kept.trace, kept.options)
-    )
+    result = replace(result, execution=Execution(kept.trace, kept.options))
     return Result(**vars(result))
 
 
@@ -200,7 +188,9 @@ def _options(base: Options, settings: RunSettings, keywords: Settings) -> Option
         for name, field in OPTION_FIELDS.items()
         if name in keywords
     }
-    return replace(keywords.get("options") or base, **given)
+    if "listed" in keywords:
+        given |= {"listed": keywords["listed"], "list_repeats": True}
+    return replace(base, **given)
 
 
 def result_of(source: Result | Source | Execution, keywords: Settings) -> Result:
@@ -267,6 +257,15 @@ def settings_of(keywords: Settings) -> RunSettings:
     if keywords.get("order", "lines") not in get_args(Order):
         found = repr(keywords["order"])
         raise TracekitError("TK320", "unknown order", at="order=", found=found, want="lines, times")
+    listed = keywords.get("listed", Options.listed)
+    if not isinstance(listed, int) or listed < 1:
+        raise TracekitError(
+            "TK320",
+            "invalid number of violations",
+            at="listed=",
+            found=repr(listed),
+            want="1 or more",
+        )
 
     monitors = keywords.get("monitors") or ()
     if isinstance(monitors, str) or not isinstance(monitors, Sequence):

@@ -18,6 +18,7 @@ import pytest
 import tracekit
 from tests.explain.queries.support import printed
 from tracekit.api.sql import query_source
+from tracekit.execution import Options
 
 PAGE = (Path(__file__).parents[3] / "docs/reference/sql.md").read_text()
 
@@ -131,10 +132,6 @@ def test_violations_are_found_with_the_options_of_an_execution() -> None:
     trace = tracekit.read_trace("history-stale-read")
     assert len(tracekit.sql(tracekit.Execution(trace), "from violations")) == 1
     assert (
-        len(
-            tracekit.sql(
-                tracekit.Execution(trace, tracekit.Options(skew_ns=10**12)), "from violations"
-            )
-        )
+        len(tracekit.sql(tracekit.Execution(trace, Options(skew_ns=10**12)), "from violations"))
         == 0
     )
