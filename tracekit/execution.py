@@ -295,23 +295,12 @@ class Execution:
             gc.collect()
 
     def assuming[T](
-        self,
-        function: Callable[[Execution], T],
-        instead: Callable[[Execution], T] | T | None = None,
-        **named: T,
+        self, function: Callable[[Execution], T], instead: Callable[[Execution], T]
     ) -> Execution:
-        """A copy of this execution in which `derive(function)` gives another result.
-
-        instead: that result, or a function that computes it from the copy. The keyword ``value``
-            also gives the result, and takes it as it is even if it is callable.
-        """
-        if named and (named.keys() != {"value"} or instead is not None):
-            raise TypeError("assuming() takes either `instead` or `value`, and no other keyword")
+        """A copy of this execution in which `derive(function)` gives ``instead(copy)``."""
         other = Execution(self.trace, self.options)
         other.__dict__ |= self.__dict__ | {"_derived": {}}
-        other._derived[function] = (
-            instead(other) if callable(instead) else named.get("value", instead)
-        )
+        other._derived[function] = instead(other)
         return other
 
     def unusable(self, name: str) -> str:

@@ -33,7 +33,7 @@ def allow_for_late_responses(
     if result.verdict is Verdict.NOT_APPLICABLE:
         return result
     if result.violations_total:
-        lenient = execution.assuming(doubts_of, execution.derive(doubts_of))
+        lenient = execution.assuming(doubts_of, lambda _: execution.derive(doubts_of))
         lenient.operations = with_any_matching(
             execution.trace, execution.operations, check == LINEARIZABLE
         )

@@ -419,7 +419,7 @@ class _WithUnknownWrites(History):
 def with_open(execution: Execution, unclear: Bool) -> Execution:
     """The same run, in which some operations may have taken effect at any time or never."""
     operations = execution.operations
-    relaxed = execution.assuming(doubts_of, execution.derive(doubts_of))
+    relaxed = execution.assuming(doubts_of, lambda _: execution.derive(doubts_of))
     relaxed.operations = replace(
         operations,
         outcome=np.where(unclear, Outcome.INFO, operations.outcome).astype(np.int8),

@@ -72,7 +72,7 @@ class Batch:
         """The view of all its groups."""
         trace = _alone(self.trace) if len(self) == 1 else _side_by_side(self.trace, self.sections)
         execution = Execution(_as_run(trace), self._options)
-        return Raft(execution.assuming(sections_of, value=self.sections))
+        return Raft(execution.assuming(sections_of, lambda _: self.sections))
 
     def rows_in_run(self, at: Int64) -> Int64:
         """The run's rows at some positions of the view."""
