@@ -39,7 +39,7 @@ def unquote_values(columns: Mapping[str, AnyColumn], *, is_copy: bool) -> dict[s
     if isinstance(steps, ListColumn) and not isinstance(steps.items, Column):
         with suppress(ValueError):
             values = _unquote(steps.items.get("value"), sign)
-            unquoted["txn"] = steps.replace(items={**steps.items, "value": values})
+            unquoted["txn"] = replace(steps, items={**steps.items, "value": values})
     return unquoted
 
 
@@ -64,4 +64,4 @@ def _unquote(column: AnyColumn | None, sign: str) -> Column:
     for quoted in column.texts:
         texts.append(msgspec.json.decode(quoted.as_py()))
         parse_json(texts[-1].encode())
-    return column.replace(texts=pa.array(texts, pa.string()))
+    return replace(column, texts=pa.array(texts, pa.string()))
