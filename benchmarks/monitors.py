@@ -30,7 +30,7 @@ def variants(exact: type[Specification], trace: Trace) -> dict[str, type[Specifi
     """The specification with several time windows, and a variant that rejects the last hundredth of
     the run.
     """
-    late = int(trace.columns["true_time_ns"].values[len(trace) * 99 // 100])
+    late = int(trace.columns["true_time_ns"].array[len(trace) * 99 // 100])
 
     class Windows(exact):
         def window(self, event):

@@ -16,7 +16,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests.support import assertions, checkout, costs, selection, sharing, unpacking
+from tests.support import assertions, checkout, costs, selection, sharing
 from tests.support.corpora import CORPORA
 from tests.support.strategies import EXAMPLES
 
@@ -62,7 +62,6 @@ def pytest_configure(config: pytest.Config) -> None:
         config.pluginmanager.register(costs)
     config.pluginmanager.register(selection)
     config.pluginmanager.register(sharing)
-    config.pluginmanager.register(unpacking)
 
 
 @pytest.fixture

@@ -232,7 +232,7 @@ def counts(trace: Trace) -> dict[str, int]:
         "lines": records, "maps": records, "events": len(trace), "spans": starts, "slices": starts,
         "requests": records - watches, "watches": watches, "watch events": int(trace.named("watch.event").sum()),
         "transactions": int(trace.is_kind(Kind.OK).sum() or trace.named("zab.log").sum()),
-        "steps": int(np.diff(txn.offsets).sum()) if isinstance(txn, ListColumn) else 0,
+        "steps": int(np.diff(txn.bounds).sum()) if isinstance(txn, ListColumn) else 0,
     }  # fmt: skip
 
 

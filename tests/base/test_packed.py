@@ -88,8 +88,8 @@ def test_row_groups_read_in_parallel_give_the_written_values(seed, tmp_path, mon
         assert column.take(some).to_arrow().to_pylist() == [values[row] for row in some]
         assert pickle.loads(pickle.dumps(column)).to_arrow().equals(plain.columns[name].to_arrow())
         if isinstance(column, Column):
-            assert column.values.dtype == plain.columns[name].values.dtype
-    assert np.array_equal(trace.get("text").values, plain.get("text").values)
+            assert column.array.dtype == plain.columns[name].array.dtype
+    assert np.array_equal(trace.get("text").array, plain.get("text").array)
 
 
 def test_batches_may_come_in_any_order_and_with_gaps():
@@ -134,7 +134,7 @@ def test_an_expansion_lives_as_long_as_its_users_unless_it_is_often_needed():
     assert stored._latest() is None
     assert sum(column.array[9] for _ in range(1000)) == 127_000
     assert stored._expansions == MAX_EXPANSIONS
-    assert replace(column, valid=None).at(9) == 127
+    assert replace(column, stored_valid=None).at(9) == 127
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -158,20 +158,3 @@ def test_only_transient_results_are_released():
     for _ in range(2):
         execution.derive(kept), execution.derive(dropped), execution.release()
     assert calls == ["kept", "dropped", "dropped"]
-
-
-def test_a_change_to_a_packed_column_is_never_lost() -> None:
-    column = pack(Column(np.arange(100), np.arange(100) == 7), narrow=True)
-    with pytest.raises(ValueError, match="read-only"):
-        column.array[7] = 0
-    assert column.at(7) == 7
-    column.values[7] = 0
-    assert column.at(7) == column.array[7] == 0
-
-
-@pytest.mark.parametrize("access", ["c.values", "c.valid", "c.present", "replace(c, texts=None)"])
-def test_the_suite_notices_if_tracekit_reads_a_writable_array(access):
-    names = {"c": Column(np.arange(3)), "replace": replace}
-    eval(access, {"__name__": "user", **names})
-    with pytest.raises(pytest.fail.Exception, match="tracekit must read"):
-        eval(access, {"__name__": "tracekit.checks.new", **names})

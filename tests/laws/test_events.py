@@ -69,7 +69,7 @@ def verdicts(trace: Trace) -> dict[str, Verdict]:
 
 def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
     # Without it, the run does not record the field at all.
-    if trace.columns[field].present.sum() == 1:
+    if trace.columns[field].filled.sum() == 1:
         return True
     kind = Kind(trace.kind[row]).label
     case = f"{check} {trace.fields(row).get('name')} {kind} {field}"

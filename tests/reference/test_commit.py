@@ -424,7 +424,7 @@ def blocked_while_up(name: str, seed: int) -> int:
     longest = 0
     assert times is not None
     for window in blocking.facts["longest"]:
-        first, last = (times.values[trace.find(window[end])] for end in ("from", "to"))
+        first, last = (times.array[trace.find(window[end])] for end in ("from", "to"))
         if not any(process == window["process"] and first <= at <= last for process, at in crashes):
             longest = max(longest, window["blocked_ns"])
     return longest

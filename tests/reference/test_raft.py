@@ -168,10 +168,10 @@ def test_every_operation_is_completed_and_the_end_is_calm() -> None:
     assert invoked == completed.sum() == 200
     time = trace.get("true_time_ns")
     assert time is not None
-    last = time.values[completed].max()
-    assert 0.9 * SETTLE < time.values.max() - last <= SETTLE + THINK[1]
+    last = time.array[completed].max()
+    assert 0.9 * SETTLE < time.array.max() - last <= SETTLE + THINK[1]
     faulty = trace.is_kind(Kind.FAULT, Kind.CRASH, Kind.RESTART)
-    assert time.values[faulty].max() <= last + THINK[1], "all is healed once the clients are done"
+    assert time.array[faulty].max() <= last + THINK[1], "all is healed once the clients are done"
     leaders = [
         row
         for row in rows_of(trace)

@@ -1,7 +1,6 @@
-"""What works on a small run also works on a large one, as it did in 8ebfef3."""
+"""What works on a small run also works on a large one."""
 
 import pickle
-from dataclasses import replace
 
 import numpy as np
 import pyarrow as pa
@@ -12,7 +11,6 @@ import tracekit
 from tracekit.base import packed
 from tracekit.base.packed import Packed
 from tracekit.checks.consistency.findings import MAX_CERTIFIED
-from tracekit.exports import jsonl
 from tracekit.trace.tables import row_groups
 
 
@@ -29,6 +27,7 @@ def write_wide(path, rows):
         "value": pa.array(number // 4 + 1, mask=number % 4 == 2),
         "time_ns": number * 10,
         "rare": pa.array(number, mask=number % 8 != 1),
+        "members": pa.array([[row] if row % 8 == 1 else None for row in range(rows)]),
     }
     columns |= {f"extra{k}": number % 3 for k in range(row_groups.WIDE)}
     pq.write_table(pa.table(columns), path)
@@ -49,43 +48,18 @@ def is_packed(trace, name):
     return isinstance(trace.get(name).stored_values, Packed)
 
 
-@pytest.mark.sweep(quick=2)
-@pytest.mark.parametrize(("name", "expected"), [("time_ns", 17), ("rare", 8)])
-def test_a_change_in_place_shows_in_later_reads_and_files(trace, name, expected, tmp_path):
-    trace.get(name).values[1] += 7
-    assert (
-        trace.get(name).values[1] == trace.fields(1)[name] == trace.to_pandas()[name][1] == expected
-    )
-    assert trace.get(name).gather(np.array([1]), np.int64).tolist() == [expected]
-
-    tracekit.write_parquet(trace, tmp_path / "changed.parquet")
-    jsonl.write(trace, tmp_path / "changed.jsonl")
-    copies = [
-        tracekit.read_trace(tmp_path / f"changed.{suffix}") for suffix in ("parquet", "jsonl")
-    ]
-    copies += [pickle.loads(pickle.dumps(trace)), trace.select(np.arange(4))]
-    assert [copy.get(name).at(1) for copy in copies] == [expected] * 4
-
-
-def test_a_change_in_place_shows_in_a_later_analysis(trace):
-    assert tracekit.analyze(trace).verdict == "holds"
-    trace.get("time_ns").values[6:8] = [32, 34]  # The second read now ends before its write starts.
-    assert tracekit.analyze(trace).verdict == "violated"
-
-
-def test_every_way_to_reach_an_array_gives_a_writable_one(trace):
-    part = trace.select(slice(0, 4))
-    part.get("time_ns").values[0] = 5
-    trace.get("rare").present[0] = True
-    np.negative.at(trace.get("extra0").values, 1)
-    copy = replace(trace.get("extra1"), valid=None)
-    copy.values[0] = 9
-    assert (
-        part.get("time_ns").at(0),
-        trace.get("rare").at(0),
-        trace.get("extra0").at(1),
-        copy.at(0),
-    ) == (5, 0, -1, 9)
+def test_a_change_in_place_is_refused(trace):
+    for one in (trace, trace.select(slice(0, 4)), pickle.loads(pickle.dumps(trace))):
+        full = one.get("time_ns")
+        rare = one.get("rare")
+        lists = one.lists("members")
+        arrays = [full.array, full.filled, rare.array, rare.filled, rare.mask]
+        arrays += [lists.bounds, lists.filled, lists.mask, lists.items.array]
+        for array in arrays:
+            with pytest.raises(ValueError, match="read-only"):
+                array[0] = 1
+            with pytest.raises(ValueError, match="read-only"):
+                np.maximum.at(array, 0, True)
 
 
 def test_tracekits_own_work_leaves_the_columns_packed(trace, tmp_path):
@@ -94,14 +68,6 @@ def test_tracekits_own_work_leaves_the_columns_packed(trace, tmp_path):
     tracekit.write_parquet(trace, tmp_path / "copy.parquet")
     trace.to_pandas()
     assert [is_packed(trace, name) for name in trace.columns] == before
-
-
-@pytest.mark.slow
-def test_a_change_takes_effect_at_the_real_threshold(tmp_path):
-    trace = tracekit.read_trace(write_wide(tmp_path / "run.parquet", packed.MIN_PACKED))
-    assert is_packed(trace, "time_ns")
-    trace.get("time_ns").values[1] += 7
-    assert trace.fields(1)["time_ns"] == 17 and is_packed(trace, "value")
 
 
 @pytest.mark.sweep(quick=2)

@@ -348,7 +348,7 @@ class TestRestart:
             for load in (1.5, float("nan"), float("-inf")):
                 recorder.event("e", {"demo.load": load})
         load = read_trace(tmp_path / "n1.jsonl").get("demo.load")
-        assert load is not None and str(load.values.tolist()) == "[1.5, nan, -inf]"
+        assert load is not None and str(load.array.tolist()) == "[1.5, nan, -inf]"
 
     def test_an_interrupt_between_writing_and_counting(
         self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

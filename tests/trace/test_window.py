@@ -37,5 +37,5 @@ def test_a_window_knows_the_voters_that_were_last_declared():
 @pytest.mark.parametrize("protocol", protocols())
 def test_no_window_of_a_correct_run_is_violated(protocol):
     run = correct_run(protocol, 3, protocols()[protocol].default_nodes)
-    start, end = np.quantile(run.get("true_time_ns").values, [0.3, 0.8]).astype(int).tolist()
+    start, end = np.quantile(run.get("true_time_ns").array, [0.3, 0.8]).astype(int).tolist()
     assert not tracekit.analyze(run.window(start, end, "true_time_ns")).violations

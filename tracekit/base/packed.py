@@ -5,9 +5,6 @@ a trace's memory.
 
 `Column.array` expands the array for as long as the caller holds it, so take it once, outside any
 loop. `Column.at` reads one cell without expanding anything.
-
-tracekit never changes a column, but its users may. So the public `Column.values` expands the array
-for good.
 """
 
 from __future__ import annotations
@@ -144,6 +141,15 @@ def expanded(array: NDArray[Any] | Packed) -> NDArray[Any]:
     return array.expand() if isinstance(array, Packed) else array
 
 
+def read_only(array: NDArray[Any] | Packed) -> NDArray[Any]:
+    """Returns the full array as one that refuses changes. Only a packed array is copied."""
+    if isinstance(array, Packed):
+        return array.expand()
+    view = array.view()
+    view.setflags(write=False)
+    return view
+
+
 class packed_property[Array: NDArray[Any]]:  # noqa: N801  # named like the decorator that it replaces
     """Like `functools.cached_property`, for an array that is kept `in_runs`."""
 
@@ -172,9 +178,6 @@ class Expanding[T]:
     What was given is in the attribute of the same name with the prefix ``stored_``.
     """
 
-    def __init__(self, optional: bool = False) -> None:
-        self._optional = optional
-
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = f"stored_{name}"
 
@@ -182,24 +185,7 @@ class Expanding[T]:
         instance.__dict__[self._name] = value
 
     def __get__(self, instance: object, owner: type | None = None) -> T:
-        if instance is None and not self._optional:
+        if instance is None:
             # This tells `dataclass` that the field has no default.
             raise AttributeError(self._name)
-        return None if instance is None else self._read(instance)  # type: ignore[return-value]
-
-    def _read(self, instance: object) -> Any:
-        return expanded(instance.__dict__[self._name])
-
-
-class Writable[T](Expanding[T]):
-    """An `Expanding` attribute whose array may be changed in place.
-
-    Reading it replaces a packed or read-only array with a writable one, so that a change lasts.
-    """
-
-    def _read(self, instance: object) -> Any:
-        array = super()._read(instance)
-        if isinstance(array, np.ndarray) and not array.flags.writeable:
-            array = array.copy()
-            instance.__dict__[self._name] = array
-        return array
+        return cast(T, expanded(instance.__dict__[self._name]))

@@ -94,7 +94,9 @@ def _with_values(trace: Trace, steps: ListColumn | None, new: Mapping[str, Colum
     if steps is not None and isinstance(steps.items, dict):
         recorded = steps.items.get("value") if "txn" in columns else None
         if value := new.get("txn") or recorded:
-            columns["txn"] = steps.replace(items=steps.items | {"value": _canonical_numbers(value)})
+            columns["txn"] = replace(
+                steps, items=steps.items | {"value": _canonical_numbers(value)}
+            )
     return replace(trace, columns=columns)
 
 

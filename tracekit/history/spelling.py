@@ -63,7 +63,8 @@ def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
     folded = dictionary_encode(from_strings(names))
     codes = concat(numbers_of(folded.indices), np.int32(-1))[f.array]
     return replace(
-        trace, columns={**trace.columns, "f": f.replace(values=codes, texts=folded.dictionary)}
+        trace,
+        columns={**trace.columns, "f": replace(f, stored_values=codes, texts=folded.dictionary)},
     )
 
 

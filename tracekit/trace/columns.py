@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import accumulate
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.arrow_functions import call_function, cast, from_integers, match_regex
-from tracekit.base.packed import Packed, Writable, expanded, in_runs, indices
+from tracekit.base.packed import Packed, in_runs, indices, read_only
 from tracekit.base.threads import parallel_map, slices
 
 
@@ -27,62 +27,44 @@ class Column:
 
     Attributes
     ----------
-    values: shape (n,), of type int64, float64 or bool. It is int32 for the codes of strings, and
-        for the entries of vector clocks that fit. A value is meaningless where ``valid`` is false;
-        a code is -1 there.
-    valid: shape (n,), true where the row has a value. None if every row has one.
+    stored_values, stored_valid: `array` and `mask`, which may be packed (see `pack`).
     texts: the distinct strings that the codes refer to, as an Arrow array. None for numbers.
 
-    The arrays may be stored packed (see `pack`). Reading `values`, `valid` or `present` unpacks one
-    for good, so that a user may change it in place. tracekit itself reads `array`, `mask` and
-    `filled`, which leave it packed. Each such access takes O(n), unless the caller still holds the
-    array.
+    The arrays are read-only, because results that were derived from them are cached. Reading a
+    packed one takes O(n), unless the caller still holds it.
     """
 
-    values: Writable[NDArray[Any]] = Writable()  # noqa: RUF009
-    valid: Writable[Bool | None] = Writable(optional=True)  # noqa: RUF009
+    stored_values: NDArray[Any] | Packed
+    stored_valid: Bool | Packed | None = None
     texts: pa.StringArray | None = None
-
-    if TYPE_CHECKING:
-
-        @property
-        def stored_values(self) -> NDArray[Any] | Packed: ...
-        @property
-        def stored_valid(self) -> Bool | Packed | None: ...
 
     def __len__(self) -> int:
         return len(self.stored_values)
 
     @property
     def dtype(self) -> np.dtype[Any]:
-        """The type of `values`."""
+        """The type of `array`."""
         return self.stored_values.dtype
 
     @property
-    def present(self) -> Bool:
-        """Which rows have a value, shape (n,)."""
-        return self.filled if self.valid is None else self.valid
-
-    @property
     def filled(self) -> Bool:
-        """`present`, for reading only."""
+        """Which rows have a value, shape (n,)."""
         stored = self.stored_valid
-        return np.ones(len(self), np.bool_) if stored is None else expanded(stored)
+        return read_only(np.ones(len(self), np.bool_) if stored is None else stored)
 
     @property
     def mask(self) -> Bool | None:
-        """`valid`, for reading only."""
-        return None if self.stored_valid is None else expanded(self.stored_valid)
+        """`filled`, or None if every row is filled."""
+        return None if self.stored_valid is None else read_only(self.stored_valid)
 
     @property
     def array(self) -> NDArray[Any]:
-        """`values`, for reading only."""
-        return expanded(self.stored_values)
+        """The values, shape (n,), of type int64, float64 or bool.
 
-    def replace(self, **changes: Any) -> Self:
-        """Like `dataclasses.replace`, but leaves the arrays packed."""
-        stored: dict[str, Any] = {"values": self.stored_values, "valid": self.stored_valid}
-        return replace(self, **(stored | changes))
+        It is int32 for the codes of strings, and for the entries of vector clocks that fit. A value
+        is meaningless where `filled` is false; a code is -1 there.
+        """
+        return read_only(self.stored_values)
 
     def has(self, rows: Int64) -> Bool:
         """Returns which of the given rows have a value."""
@@ -163,55 +145,37 @@ class Column:
 
 @dataclass(frozen=True, eq=False)
 class ListColumn:
-    """A column with a list per row. Row i holds ``items[offsets[i]:offsets[i + 1]]``.
+    """A column with a list per row. Row i holds ``items[bounds[i]:bounds[i + 1]]``.
 
     Attributes
     ----------
-    offsets: int64, shape (n + 1,).
+    stored_offsets, stored_valid: `bounds` and `mask`, which may be packed as in `Column`.
     items: the members of all lists, concatenated. If the members are structs, a column for each
         field.
-    valid: as in `Column`.
     """
 
-    offsets: Writable[Int64] = Writable()  # noqa: RUF009
-    items: Column | Mapping[str, Column]  # type: ignore[misc]  # `offsets` has no default either
-    valid: Writable[Bool | None] = Writable(optional=True)  # noqa: RUF009
-
-    if TYPE_CHECKING:
-
-        @property
-        def stored_offsets(self) -> Int64 | Packed: ...
-        @property
-        def stored_valid(self) -> Bool | Packed | None: ...
+    stored_offsets: Int64 | Packed
+    items: Column | Mapping[str, Column]
+    stored_valid: Bool | Packed | None = None
 
     def __len__(self) -> int:
         return len(self.stored_offsets) - 1
 
     @property
-    def present(self) -> Bool:
-        """Which rows have a list, even an empty one, shape (n,)."""
-        return self.filled if self.valid is None else self.valid
-
-    @property
     def filled(self) -> Bool:
-        """`present`, for reading only."""
+        """Which rows have a list, even an empty one, shape (n,)."""
         stored = self.stored_valid
-        return np.ones(len(self), np.bool_) if stored is None else expanded(stored)
+        return read_only(np.ones(len(self), np.bool_) if stored is None else stored)
 
     @property
     def mask(self) -> Bool | None:
-        """`valid`, for reading only."""
-        return None if self.stored_valid is None else expanded(self.stored_valid)
+        """`filled`, or None if every row is filled."""
+        return None if self.stored_valid is None else read_only(self.stored_valid)
 
     @property
     def bounds(self) -> Int64:
-        """`offsets`, for reading only."""
-        return expanded(self.stored_offsets)
-
-    def replace(self, **changes: Any) -> Self:
-        """Like `dataclasses.replace`, but leaves the arrays packed."""
-        stored: dict[str, Any] = {"offsets": self.stored_offsets, "valid": self.stored_valid}
-        return replace(self, **(stored | changes))
+        """Where each row starts in `items`, and where the last one ends: int64, shape (n + 1,)."""
+        return read_only(self.stored_offsets)
 
     def at(self, row: int) -> list[Any] | None:
         """Returns a row's list, or None."""

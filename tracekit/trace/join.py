@@ -293,7 +293,7 @@ def in_folder(trace: Trace) -> Trace:
     ]
     return replace(
         trace,
-        columns={**trace.columns, "source": source.replace(texts=pa.array(texts, pa.string()))},
+        columns={**trace.columns, "source": replace(source, texts=pa.array(texts, pa.string()))},
     )
 
 

@@ -105,7 +105,7 @@ def test_causes_agree_with_the_whole_run(protocol, mutant):
         result = tracekit.analyze(run, check="consistency.linearizable")
         execution = result.execution
         trace = result.execution.trace
-        time = trace.get("true_time_ns").values
+        time = trace.get("true_time_ns").array
         operations = execution.operations
         for violation in (violation for violation in result.violations if violation.cause):
             found = violation.cause

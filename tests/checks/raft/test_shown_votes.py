@@ -124,7 +124,7 @@ def test_a_server_may_have_voted_after_its_last_line() -> None:
 def without_vote_messages(trace: Trace, indexed: bool) -> Trace:
     """The receipts of requests become plain reports of the state."""
     is_message = trace.named("raft.request_vote", "raft.request_vote_response")
-    has_state = trace.columns["raft.vote"].present | trace.columns["raft.term"].present
+    has_state = trace.columns["raft.vote"].filled | trace.columns["raft.term"].filled
     renamed = replace(trace, kind=np.where(is_message, np.int8(Kind.INTERNAL), trace.kind))
     names = np.where(
         is_message, "raft.state", np.array(trace.columns["name"].to_arrow().to_pylist(), object)

@@ -50,7 +50,7 @@ def text_of(
     execution = Execution(trace_of(operations, Settings()), Options(model=model, skew_ns=skew_ns))
     row = int(
         execution.operations.row[
-            execution.trace.columns["op"].values[execution.operations.row] == which
+            execution.trace.columns["op"].array[execution.operations.row] == which
         ][0]
     )
     explanation = explain(execution, analyze(execution, **settings), [row], thorough=True)[row]

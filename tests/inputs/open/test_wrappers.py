@@ -92,7 +92,7 @@ def test_the_wrapper_supplies_the_time(wrapper: str) -> None:
     ]
     save({"run.log": wrapped(wrapper, lines)})
     result = tracekit.analyze("run.log")
-    assert result.exit_code == 1 and result.execution.trace.get("time_ns").present.all()
+    assert result.exit_code == 1 and result.execution.trace.get("time_ns").filled.all()
 
 
 def test_a_mapping_may_take_the_wrappers_time() -> None:

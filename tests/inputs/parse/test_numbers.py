@@ -63,7 +63,7 @@ def test_every_reader_parses_every_spelling(spell):
         ("a.jsonl", "json.toml"),
     ]:
         trace = tracekit.read_trace(file, mapping)
-        assert [trace.get(name).values.tolist() for name in ("time_ns", "lamport")] == [
+        assert [trace.get(name).array.tolist() for name in ("time_ns", "lamport")] == [
             NUMBERS
         ] * 2, (file, mapping)
 
@@ -114,7 +114,7 @@ def test_a_cell_that_is_not_a_number_costs_only_its_row(row, mapping):
         }
     )
     trace = tracekit.read_trace("a.csv", mapping)
-    assert (trace.get("time_ns").values[-6:] // 10**6).tolist() == [100, 104, 200, 204, 300, 304]
+    assert (trace.get("time_ns").array[-6:] // 10**6).tolist() == [100, 104, 200, 204, 300, 304]
     assert {entry.place for entry in trace.set_aside.first} <= {"a.csv:2"}
     assert run(f"analyze a.csv --from {mapping}")[0] in (1, 3)
 

@@ -74,7 +74,7 @@ def counted(rows: list[Row]) -> Candidates:
     column = trace.get("lamport")
     if column is None:
         return Candidates.of(trace, np.zeros(len(trace), np.int64), np.zeros(len(trace), np.bool_))
-    return Candidates.of(trace, column.values, column.present)
+    return Candidates.of(trace, column.array, column.filled)
 
 
 def run(rows: list[Row], said: Run | None = None) -> CheckResult:

@@ -79,7 +79,7 @@ def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, i
 
     def with_times(times: Int64, skew_ns: int) -> Execution:
         run = replace(trace.run, bounds={**trace.run.bounds, "skew_ns": skew_ns})
-        columns = {**trace.columns, "time_ns": column.replace(values=times)}
+        columns = {**trace.columns, "time_ns": replace(column, stored_values=times)}
         return Execution(replace(trace, columns=columns, run=run), execution.options)
 
     times = column.array - offset[trace.process]

@@ -117,7 +117,7 @@ def with_starts(execution: Execution, *, longest: bool) -> Execution:
         calls = np.array(names)[f.array]
         # A consumer may well log an element before its producer does, or narrowly miss it.
         is_long |= (calls == "enqueue") | ((calls == "dequeue") & ~given.filled)
-        given = given.replace(valid=given.filled & ~isin(calls, list(DESCRIBED_BY_RESULT)))
+        given = replace(given, stored_valid=given.filled & ~isin(calls, list(DESCRIBED_BY_RESULT)))
 
     previous = _find_previous_calls(execution)
     if is_unknown.all():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from enum import IntEnum
 from functools import cached_property
 from typing import Any
@@ -412,7 +413,8 @@ def _unquote(keys: Column | None) -> Column | None:
         known.parsed(code) if text.startswith('"') else text
         for code, text in enumerate(keys.texts.to_pylist())
     ]
-    return keys.replace(
+    return replace(
+        keys,
         texts=pa.array([text.encode("utf-8", "backslashreplace") for text in texts], pa.string()),
     )
 

@@ -299,7 +299,7 @@ def _compact(column: AnyColumn) -> AnyColumn:
     if isinstance(column, ListColumn):
         if not isinstance(column.items, Column):
             return column
-        return column.replace(items=_compact_texts(column.items))
+        return replace(column, items=_compact_texts(column.items))
     return _compact_texts(column)
 
 
@@ -367,7 +367,7 @@ def _in_sections(field: str, column: AnyColumn, section: Int64) -> AnyColumn:
         return _rename(column, section, rename)
     if not isinstance(column.items, Column):
         return column
-    return column.replace(items=_rename(column.items, section[_rows_of_cells(column)], rename))
+    return replace(column, items=_rename(column.items, section[_rows_of_cells(column)], rename))
 
 
 def _rename_configuration(section: int, text: str) -> str:

@@ -154,7 +154,10 @@ def _shifted(log: Trace, ns: Any) -> Trace:
         return log
     return replace(
         log,
-        columns={**log.columns, "time_ns": time.replace(values=time.array.astype(np.int64) + ns)},
+        columns={
+            **log.columns,
+            "time_ns": replace(time, stored_values=time.array.astype(np.int64) + ns),
+        },
     )
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -60,7 +61,7 @@ def _convert(column: AnyColumn, wanted: Type, *, may_be_rounded: bool = False) -
     if isinstance(column, ListColumn):
         if wanted not in _MEMBERS or not isinstance(column.items, Column):
             return column
-        return column.replace(items=_convert(column.items, _MEMBERS[wanted]))
+        return replace(column, items=_convert(column.items, _MEMBERS[wanted]))
     if column.texts is not None:
         return _parse(column, wanted) if len(column.texts) else column
 

@@ -116,7 +116,7 @@ def _with_distinct_calls(run: Trace, log_of_row: Int64) -> Trace:
     if len(unique(calls[begins])) == len(unique(calls_by_log[begins])):
         return run
     return replace(
-        run, columns={**run.columns, "op": op.replace(values=factorize(calls_by_log)[1])}
+        run, columns={**run.columns, "op": replace(op, stored_values=factorize(calls_by_log)[1])}
     )
 
 

@@ -340,7 +340,7 @@ def _completed(trace: Trace, reading: Sequence[_Completion]) -> Trace:
         if texts is not None and column.code(str(value)) < 0:
             texts = pa.concat_arrays([texts, pa.array([value], texts.type)])
         values[list(rows)] = (
-            value if texts is None else column.replace(texts=texts).code(str(value))
+            value if texts is None else replace(column, texts=texts).code(str(value))
         )
         present[list(rows)] = True
         columns[name] = Column(values, None if present.all() else present, texts)

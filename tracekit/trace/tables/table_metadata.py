@@ -60,7 +60,7 @@ def restore_quotes(
     if DECODED not in declared or not isinstance(value, Column) or value.texts is None:
         return {}
     quoted = [json.dumps(text, ensure_ascii=False) for text in value.texts.to_pylist()]
-    return {"value": value.replace(texts=pa.array(quoted, pa.string()))}
+    return {"value": replace(value, texts=pa.array(quoted, pa.string()))}
 
 
 def range_indexes(schema: pa.Schema) -> dict[str, range]:

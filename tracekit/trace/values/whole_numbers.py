@@ -45,7 +45,7 @@ def with_texts(column: Column, texts: pa.Array, *, as_integers: bool) -> Column:
     """
     if as_integers and matching(texts, INTEGER).all():
         return Column(concat(numbers_of(texts.cast(pa.int64())), 0)[column.array], column.mask)
-    return _column_of(column.replace(texts=texts).to_arrow())
+    return _column_of(replace(column, texts=texts).to_arrow())
 
 
 def set_spelling_aside(value: Column, *, as_integers: bool) -> dict[str, Column]:

@@ -158,7 +158,7 @@ def test_recorded_json_is_rewritten_as_the_parser_rewrites_it(
         Column(np.arange(len(texts), dtype=np.int32), None, pa.array(texts))
     )
     assert [column.at(row) for row in range(len(texts))] == [rewrite(text) for text in texts]
-    assert len(set(column.values.tolist())) == len({rewrite(text) for text in texts})
+    assert len(set(column.array.tolist())) == len({rewrite(text) for text in texts})
     assert usual.isdisjoint(left)
 
 

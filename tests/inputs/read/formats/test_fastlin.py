@@ -64,7 +64,7 @@ def test_an_end_comes_before_a_start_at_the_same_time() -> None:
     (trace,) = FORMAT.read(corpus("containers/queue/nonlin_simple_0.log"))
     index = trace.get("index")
     assert index is not None
-    assert index.values[1] < index.values[2]  # enq 2 ends at 1, enq 1 starts at 1
+    assert index.array[1] < index.array[2]  # enq 2 ends at 1, enq 1 starts at 1
 
 
 def test_another_file_is_refused(tmp_path: Path) -> None:

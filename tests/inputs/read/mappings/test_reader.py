@@ -567,7 +567,7 @@ def test_a_row_without_a_string_has_the_null_code(tmp_path: Path) -> None:
         BASE + '"commit.decision" = { column = "says", pattern = \'(commit|abort)\' }\n',
     )
     column = trace.get("commit.decision")
-    assert column is not None and column.values.tolist() == [0, -1, 1, -1]
+    assert column is not None and column.array.tolist() == [0, -1, 1, -1]
 
 
 @pytest.mark.parametrize(("line", "want"), [

@@ -100,7 +100,7 @@ def test_coarse_times_cause_no_false_alarm(seed):
 
 def test_an_operations_own_time_stays():
     save({"a.txt": history(WRITES, SECONDS.replace(":f", ":time {t}, :f"))})
-    assert tracekit.read_trace("a.txt").get("time_ns").values.tolist() == [1, 5, 10, 15]
+    assert tracekit.read_trace("a.txt").get("time_ns").array.tolist() == [1, 5, 10, 15]
 
 
 def test_a_log_that_sets_up_its_own_test_continues_no_other():

@@ -97,7 +97,7 @@ def test_values_are_numbers_where_all_of_them_are(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("end", [b"\r\n", b"\r"])
 def test_other_line_ends(tmp_path: Path, end: bytes) -> None:
-    assert read(tmp_path, SAMPLE.replace(b"\n", end)).columns["line"].values.tolist() == [
+    assert read(tmp_path, SAMPLE.replace(b"\n", end)).columns["line"].array.tolist() == [
         1,
         3,
         4,

@@ -152,7 +152,7 @@ def test_a_line_becomes_its_event(system: str, texts: str, tmp_path: Path) -> No
     fields = [
         f"{name[5:]}={trace.columns[name].at(last)}"
         for name in names
-        if trace.columns[name].present[last]
+        if trace.columns[name].filled[last]
     ]
     event = [trace.processes[trace.process[last]], name.partition(".")[2] or "-", *fields]
     assert " ".join(event) == TABLES[system][texts]

@@ -252,7 +252,7 @@ def _replace_rows(trace: Trace, removed: Sequence[int], steps: Sequence[Step]) -
     is_new = np.zeros(len(rows), np.bool_)
     is_new[len(kept) :] = [step.name == CHANNEL_STATE for step in steps]
     for clock in {"lamport", "vclock"} & columns.keys():  # A copied clock would not have ticked.
-        columns[clock] = columns[clock].replace(valid=columns[clock].filled & ~is_new)
+        columns[clock] = replace(columns[clock], stored_valid=columns[clock].filled & ~is_new)
     kinds = concat(trace.kind[kept], np.array([step.kind for step in steps], np.int8))
     joined = replace(joined, kind=kinds, columns=columns).select(order_by(rows))
     return replace(joined, seq=file_order(joined.process, len(joined.processes)), kept=None)

@@ -152,5 +152,5 @@ def _take(column: AnyColumn, rows: Int64) -> AnyColumn:
     taken = column.take(np.maximum(rows, 0))
     is_filled = taken.filled & (rows >= 0)
     if isinstance(taken, Column) and taken.texts is not None:
-        taken = taken.replace(values=np.where(is_filled, taken.array, -1))
-    return taken.replace(valid=is_filled)
+        taken = replace(taken, stored_values=np.where(is_filled, taken.array, -1))
+    return replace(taken, stored_valid=is_filled)

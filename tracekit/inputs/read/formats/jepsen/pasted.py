@@ -183,7 +183,7 @@ def _with_versions(trace: Trace, successions: list[tuple[str, str, str]]) -> Tra
         versions[step] = numbers.get(str(keys.at(step)).strip('"'), {}).get(
             str(values.at(step)).strip('"'), -1
         )
-    steps = txn.replace(items={**txn.items, "version": Column(versions, versions >= 0)})
+    steps = replace(txn, items={**txn.items, "version": Column(versions, versions >= 0)})
     note = Statement(Assumed.ORDER, "the order of writes is taken from Elle's explanation")
     return replace(trace, columns={**trace.columns, "txn": steps}, inferred=(*trace.inferred, note))
 

@@ -606,4 +606,6 @@ class _TraceMaker:
 
 def _only(column: Column, rows: Bool) -> Column:
     """Keeps a column's values only in the given rows."""
-    return column.replace(values=np.where(rows, column.array, -1), valid=column.filled & rows)
+    return replace(
+        column, stored_values=np.where(rows, column.array, -1), stored_valid=column.filled & rows
+    )

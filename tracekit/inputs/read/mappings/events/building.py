@@ -217,7 +217,7 @@ def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -
     else:
         column = from_arrow(pa.concat_arrays([distinct, pa.nulls(1, distinct.type)]))
     spread = column.take(np.where(present, values.codes, len(column) - 1))
-    return spread.replace(valid=None if present.all() else present)
+    return replace(spread, stored_valid=None if present.all() else present)
 
 
 def _clocks(
