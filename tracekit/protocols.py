@@ -17,7 +17,6 @@ from tracekit.errors import TracekitError, nearest
 lazy from tracekit.trace.trace import Trace
 
 NETWORKS = ("sync", "async", "partial-sync")
-TRANSPORTS = ("sim", "tcp")
 MAX_NODES = 1000
 
 
@@ -50,7 +49,7 @@ class Simulation:
         tolerated ones, and () means no faults.
     mutant: the name of a bug, or None.
     clients, operations: the number of clients, and of operations in total.
-    transport: one of `TRANSPORTS`: the simulator, or real processes that talk over TCP.
+    transport: ``sim`` for the simulator, or ``tcp`` for real processes that talk over TCP.
     settings: the protocol's own settings, by name. The others keep their defaults.
     """
 
@@ -89,7 +88,7 @@ class Protocol:
     faults: the faults that it tolerates, by name, each with a description.
     other_faults: faults that can be injected but break one of its assumptions.
     settings: its options, by name.
-    transports: the `TRANSPORTS` that it runs on.
+    transports: the values of `Simulation.transport` that it runs on.
     schedule_keys: for each fault, the keys that a schedule file must give, apart from its time.
     schedule: an example of a schedule file.
     simulated_faults: the faults that only the simulator can inject.

@@ -15,7 +15,7 @@ from types import ModuleType
 from tracekit.base.pages import page_names
 from tracekit.base.plugins import installed, named
 from tracekit.checks import IMPORTED_FOR
-from tracekit.checks.rules.check import REGISTERED, Check, check
+from tracekit.checks.rules.check import REGISTERED, Check
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Options
 from tracekit.exports.export import Export
@@ -27,7 +27,7 @@ lazy from tracekit.monitors.loading import is_monitor, load
 lazy from tracekit.monitors.verdicts import as_check
 
 __all__ = [
-    "Check", "Export", "Format", "check", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
+    "Check", "Format", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
     "monitor_checks", "select_checks",
 ]  # fmt: skip
 

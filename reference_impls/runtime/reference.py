@@ -94,7 +94,7 @@ def run_over_tcp(plan: Plan) -> Trace:
 
 
 RUNTIMES: Mapping[str, Callable[[Plan], Trace]] = {"sim": run_simulated, "tcp": run_over_tcp}
-"""The runtimes, by their names in `tracekit.protocols.TRANSPORTS`."""
+"""The runtimes, by the name of their transport."""
 
 
 def plan_of(design: Design, simulation: Simulation, progress: Progress | None = None) -> Plan:

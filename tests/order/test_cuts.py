@@ -15,7 +15,7 @@ from tests.oracle import order, predicates
 from tests.support.strategies import PROCESSES, examples, executions, trace_of, with_seq
 from tracekit.execution import Execution
 from tracekit.kernels import engine
-from tracekit.order.cuts import Cut, consistent_cuts, count_consistent_cuts, rollback_line
+from tracekit.order.cuts import Cut, rollback_line
 from tracekit.order.happens_before import HappensBefore
 
 Row = dict[str, Any]
@@ -96,23 +96,6 @@ class TestAgainstAllCuts:
         assert set(cut.undelivered.tolist()) == {
             i for i in inside if rows[i]["kind"] == "send" and i not in sent
         }
-
-    @examples(100)
-    @given(executions(max_events=9), st.data())
-    def test_all_cuts_between_two(self, drawn: list[Row], data: st.DataObject) -> None:
-        rows, hb, _, consistent = prepared(drawn)
-        low = any_cut(data, rows)
-        high = any_cut(data, rows)
-        wanted = {c for c in consistent if oracle.below(low, c) and oracle.below(c, high)}
-        found = list(consistent_cuts(Cut.of(hb, low), Cut.of(hb, high)))
-        assert set(found) == wanted and len(found) == len(wanted)
-        assert [sum(c) for c in found] == sorted(sum(c) for c in found)
-        assert count_consistent_cuts(Cut.of(hb, low), Cut.of(hb, high)) == len(wanted)
-        if wanted:
-            assert (
-                count_consistent_cuts(Cut.of(hb, low), Cut.of(hb, high), limit=len(wanted) - 1)
-                is None
-            )
 
     @examples(150)
     @given(executions(max_events=12), st.data())
@@ -210,7 +193,6 @@ def test_faults_are_outside() -> None:
     ]
     hb = Execution(trace_of(rows)).happens_before
     assert Cut.whole(hb).consistent and Cut.whole(hb).largest_below() == Cut.whole(hb)
-    assert count_consistent_cuts(Cut.of(hb, {}), Cut.whole(hb)) == 4
 
 
 def test_a_cut_lists_its_doubtful_events() -> None:

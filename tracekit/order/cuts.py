@@ -30,7 +30,7 @@ it and a smallest one above it.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -43,8 +43,6 @@ from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
 from tracekit.trace.schema import Kind
-
-Counts = tuple[int, ...]
 
 
 @dataclass(frozen=True, eq=False)
@@ -325,56 +323,6 @@ def _measure_rollback(
     at = np.flatnonzero(places == count)
     row = int(checkpoints[is_own][at[-1]]) if undone and len(at) else None
     return RolledBack(order.trace.processes[p], row, int((places > count).sum()), undone)
-
-
-def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
-    """Yields the counts of every consistent cut from `low` to `high` once, in order of size.
-
-    There may be exponentially many, so take only as many as you can afford. It keeps two levels of
-    the lattice in memory and takes O(p^2) per cut (Cooper and Marzullo, "Consistent Detection of
-    Global Predicates", 1991).
-    """
-    order = low.order
-    first = low.smallest_above()
-    last = high.largest_below()
-    if not first <= last:
-        return
-
-    ends: Counts = tuple(last.counts.tolist())
-    level: set[Counts] = {tuple(first.counts.tolist())}
-    needed: dict[tuple[int, int], Counts] = {}
-
-    def enabled(cut: Counts, p: int) -> bool:
-        """Whether the cut contains the past of the next event of p."""
-        key = (p, cut[p])
-        if key not in needed:
-            row = order.program.rows[order.program.starts[p] + cut[p]]
-            fault = order.trace.kind[row] == Kind.FAULT
-            needed[key] = () if fault else tuple(order.frontiers(row)[0].tolist())
-        return all(
-            want <= have or q == p
-            for q, (want, have) in enumerate(zip(needed[key], cut, strict=False))
-        )
-
-    # A level has the cuts of one size. Each larger consistent cut is a smaller one plus an event
-    # whose past it already has, so none is missed.
-    while level:
-        yield from sorted(level)
-        next_level = set()
-        for cut in level:
-            for p, end in enumerate(ends):
-                if cut[p] < end and enabled(cut, p):
-                    next_level.add((*cut[:p], cut[p] + 1, *cut[p + 1 :]))
-        level = next_level
-
-
-def count_consistent_cuts(low: Cut, high: Cut, limit: int = 100_000) -> int | None:
-    """The number of consistent cuts from `low` to `high`; None if there are more than `limit`."""
-    count = 0
-    for count, _ in enumerate(consistent_cuts(low, high), 1):
-        if count > limit:
-            return None
-    return count
 
 
 def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:

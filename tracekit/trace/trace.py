@@ -269,8 +269,6 @@ class SetAsides:
         sentence = f"{skipped} skipped (first: {first.place_with_value}, {first.reason})"
         return Statement(Why.INPUT_SKIPPED, sentence, counts=(number, first.place))
 
-    spoiling = describe_relevant  # its released name
-
     def __add__(self, other: SetAsides) -> SetAsides:
         counts = dict(self.counts)
         for reason, number in other.counts.items():

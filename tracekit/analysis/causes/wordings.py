@@ -13,12 +13,12 @@ from tracekit.inputs.read.accounts.leftovers import has_words, signs_in
 from tracekit.inputs.recognize.mentions import KEY, VALUE
 from tracekit.inputs.recognize.server_line import SPEAKER, Stage, stage_of
 
+# What a line may be about. Words alone do not prove what happened, so the line itself is always
+# shown too.
 LEADERSHIP = "leadership"
 NETWORK = "network"
 OUTAGE = "crash, pause or restart"
-TOPICS = (LEADERSHIP, NETWORK, OUTAGE)
-"""What a line may be about. Words alone do not prove what happened, so the line itself is always
-shown too."""
+
 _JSON_LABEL = re.compile(r'"[^"]*"\s*:')
 _KEY_LABEL = re.compile(r'\bkey(?:=|":)')
 

@@ -404,12 +404,7 @@ class LogicalClocks(RowView):
         """What was inferred about the recorder, apart from which events tick."""
         return ()
 
-    def finding(
-        self,
-        *others: Finding,
-        facts: Mapping[str, int] | None = None,
-        reasons: tuple[Statement, ...] = (),
-    ) -> Finding:
+    def finding(self, *others: Finding, facts: Mapping[str, int] | None = None) -> Finding:
         """The errors in these timestamps, causes first, followed by the findings of other rules."""
         if len(self.errors) and may_be_swapped(self.trace):
             sentence = (
@@ -449,7 +444,7 @@ class LogicalClocks(RowView):
             examined=events if compared_any else 0,
             facts=all_facts,
             method="; ".join([method, self.convention.words, *self.inferences]),
-            reasons=(*self.convention.doubts, *reasons),
+            reasons=self.convention.doubts,
             remark="".join(other.remark for other in others),
             rests_on=self._assumptions(),
         )

@@ -42,13 +42,3 @@ def quorum(votes: Answers, needed: int) -> Answers:
     if needed <= 0:
         return np.full(cases, YES)
     return np.sort(votes, axis=1)[:, voters - needed]
-
-
-def majority(votes: Answers, unnamed: int = 0) -> Answers:
-    """Whether more than half of the voters say yes.
-
-    `unnamed` counts further voters of whom nothing is known.
-    """
-    if unnamed:
-        votes = np.hstack([votes, np.full((len(votes), unnamed), MAYBE)])
-    return quorum(votes, votes.shape[1] // 2 + 1) if votes.shape[1] else np.full(len(votes), MAYBE)

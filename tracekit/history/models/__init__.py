@@ -6,35 +6,24 @@ There are two forms. Guarded assignments to one value (register, cas-register an
 search serves both.
 """
 
-from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls, Space
-from tracekit.history.models.assignments import (
-    APPEND,
-    CAS,
-    FUNCTIONS,
-    READ,
-    WRITE,
-    assignments_of,
-    functions_of,
-)
+from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls
+from tracekit.history.models.assignments import assignments_of
 from tracekit.history.models.choice import (
     MODELS,
-    OPTIONS,
     Choice,
     choose,
     has_known_call,
     parse_model,
     why_none,
 )
-from tracekit.history.models.model import UNKNOWN, Model, Refused, Specification
+from tracekit.history.models.model import UNKNOWN, Model, Refused
 from tracekit.history.models.steps import States, calls_of
-from tracekit.history.models.values import ABSENT, Record, Values
+from tracekit.history.models.values import ABSENT, Values
 from tracekit.history.operations import Operations
 
 __all__ = [
-    "ABSENT", "ANY", "APPEND", "CAS", "COMPUTED", "FUNCTIONS", "MODELS", "OPTIONS", "READ", "UNANSWERED", "UNKNOWN",
-    "WRITE", "Actions", "Calls", "Choice", "Model", "Record", "Refused", "Space", "Specification", "States", "Values",
-    "actions_of", "choose", "functions_of", "has_known_call", "parse_model",
-    "why_none",
+    "ABSENT", "ANY", "COMPUTED", "MODELS", "UNANSWERED", "UNKNOWN", "Actions", "Calls", "Choice", "Model", "Refused",
+    "States", "Values", "actions_of", "choose", "has_known_call", "parse_model", "why_none",
 ]  # fmt: skip
 
 

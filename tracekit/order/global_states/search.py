@@ -14,9 +14,11 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from tracekit.base.statements import Statement, Why
-from tracekit.order.cuts import Counts, Cut
+from tracekit.order.cuts import Cut
 from tracekit.order.global_states.conditions import Condition
 from tracekit.order.global_states.scope import RelevantEvents
+
+Counts = tuple[int, ...]
 
 CUTS_PER_TURN = 1_000
 """The number of cuts between deadline checks."""

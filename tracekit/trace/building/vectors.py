@@ -23,8 +23,6 @@ MAX_ENTRIES = 1 << 28
 """The limit on the entries of all clocks together, which is two gigabytes."""
 VECTORS = ("vclock", "carried.vclock")
 """The columns of vector clocks. Their components are the trace's processes."""
-COMPONENTS = "components"
-"""What a statement is about if the clocks themselves have named their components."""
 UNNAMED = "component {}"
 """The name of a component whose process the clocks do not show."""
 FEWER_CLOCKS = "record message ids instead of vector clocks, or check a shorter run"
