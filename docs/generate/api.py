@@ -18,19 +18,18 @@ from tracekit.order.happens_before import HappensBefore
 
 INTRODUCTION = """# Python API
 
-This page describes what a program, a test or a plugin usually needs of the [public names](compatibility.md). `help()`
-shows the others, with every member and the parameters' types. For an introduction, see [Python](python.md),
-[pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md). A wrong argument or an unreadable file raises
-`TracekitError`, with one of the [error codes](errors.md)."""
+This page describes what a program, a test or a plugin usually needs of the [public names](compatibility.md). For an
+introduction, see [Python](python.md), [pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md). A
+wrong argument or an unreadable file raises `TracekitError`, with one of the [error codes](errors.md)."""
 
 LEFT_OUT = (
-    "cuts", "predicates", "Options", "merge_traced", "Rule", "Setting", "Simulation", "TraceBuilder", "join",
-    "SetAside", "SetAsides", "consistent_cuts", "count_consistent_cuts",
+    "cuts", "predicates", "merge_traced", "Rule", "Simulation", "TraceBuilder", "join", "SetAside", "SetAsides",
+    "Node", "Request", "Bank", "Raft", "ChandyLamport",
 )  # fmt: skip
-"""The public names that few users need, or that another entry covers."""
+"""The public names that another page, an example or another entry covers."""
 
 MEMBERS = {
-    "analyze": "source model checks everything monitors format lines skew budget progress max_memory settings",
+    "analyze": "source model checks everything monitors format lines skew budget listed progress max_memory settings",
     "simulate": "protocol faults runs output settings",
     "Check": "name run applies columns measured",
     "CheckResult": (
@@ -62,7 +61,7 @@ MEMBERS = {
     "Workload": "settings start tick",
 }
 """The parameters, attributes and methods that the page shows of a name. Of one that is not
-listed, it shows all. The others are just as public."""
+listed, it shows all."""
 
 WITHOUT_SIGNATURE = ("CheckResult", "Event", "Result", "Run", "Specification", "Trace", "Violation")
 """Users get these from tracekit, or their attributes already say what the constructor takes."""
@@ -103,9 +102,7 @@ SEE_ALSO = {
 
 def public_names() -> dict[str, list[str]]:
     """The public names by module."""
-    rows = re.findall(
-        r"(?m)^\| `(tracekit[\w.]*)` \| (.+) \|$", read_page("reference/compatibility")
-    )
+    rows = re.findall(r"(?m)^\| `([\w.]+)` \| (.+) \|$", read_page("reference/compatibility"))
     return {module: re.findall(r"`(\w+)`", names) for module, names in rows}
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import importlib
 import json
 import pickle
+import re
 from collections import ChainMap
 from pathlib import Path
 
@@ -15,10 +16,11 @@ import pytest
 
 import tracekit
 from docs.generate.api import public_names
+from tests.support.manual import ROOT
 from tests.support.samples import result_of
 from tracekit import CheckResult, Run
 from tracekit.base.pages import pages
-from tracekit.base.pages.manual import read_page
+from tracekit.base.pages.manual import manual, read_page
 from tracekit.base.statements import Code
 from tracekit.execution import Execution, Options
 
@@ -35,6 +37,20 @@ def test_every_name_in_the_manual_can_be_imported():
     assert sorted(documented["tracekit"]) == sorted(tracekit.__all__)
     for module, names in documented.items():
         assert all(hasattr(importlib.import_module(module), name) for name in names), module
+
+
+def test_the_manual_imports_only_listed_names():
+    user_pages = [page for name, page in manual().items() if not name.startswith("development/")]
+    # The barrier is the developers' example of a built-in check.
+    examples = [
+        path for path in (ROOT / "docs/examples").rglob("*.py") if path.parent.name != "barrier"
+    ]
+    text = "\n".join(path.read_text("utf-8") for path in (*user_pages, *examples))
+    imports = re.findall(r"from ((?:tracekit|reference_impls)[\w.]*) import (\w+(?:, \w+)*)", text)
+    documented = public_names()
+    assert imports
+    for module, names in imports:
+        assert set(names.split(", ")) <= set(documented.get(module, ())), (module, names)
 
 
 def test_analyze_reports_its_progress():
@@ -88,7 +104,7 @@ def test_violations_are_named_and_counted_as_baselines_store_them(sample):
 
 
 def test_the_manual_lists_every_code():
-    manual = read_page("reference/json")
+    page = read_page("reference/json")
     assert [
-        code for kind in Code.__subclasses__() for code in kind if f"`{code}`" not in manual
+        code for kind in Code.__subclasses__() for code in kind if f"`{code}`" not in page
     ] == []

@@ -62,6 +62,14 @@ def test_a_change_in_place_is_refused(trace):
                 np.maximum.at(array, 0, True)
 
 
+def test_a_frame_can_be_changed_without_changing_its_trace(trace):
+    frame = trace.to_pandas()
+    frame.loc[6:7, "time_ns"] = [32, 34]  # The second read now ends before its write starts.
+    frame.loc[1, ["f", "rare"]] = ["write", 9]
+    assert tracekit.analyze(frame).verdict == "violated"
+    assert tracekit.analyze(trace).verdict == "holds" and trace.get("rare").at(1) == 1
+
+
 def test_tracekits_own_work_leaves_the_columns_packed(trace, tmp_path):
     before = [is_packed(trace, name) for name in trace.columns]
     tracekit.analyze(trace, everything=True)

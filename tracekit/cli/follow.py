@@ -112,7 +112,7 @@ class Terminal:
     ----------
     shown: the format of standard output.
     is_known: whether the baseline accepts a violation.
-    lists_stalls: whether JSON Lines include stalls. Older programs expect only findings there.
+    lists_stalls: whether JSON Lines include stalls, which ``--check progress`` asks for.
     """
 
     shown: str = "text"

@@ -1,1 +1,1 @@
-"""Keeps a public import path. The formats are in `tracekit.inputs.read.formats`."""
+"""The documented path of `merge_traced`. The formats are in `tracekit.inputs.read.formats`."""

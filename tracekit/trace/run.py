@@ -27,8 +27,8 @@ DEFAULTS = "defaults"
 has the evidence."""
 
 NAMED_ONLY = frozenset({"broadcast.causal-order", "channel.causal-order", "snapshot.consistent"})
-"""The checks that a glob such as ``channel.*`` leaves out, so that it requires what it did in
-earlier releases."""
+"""The checks that a glob such as ``channel.*`` leaves out, because stored traces claim such
+globs without meaning these checks."""
 PROGRESS = "progress"
 """The check that only its own name selects, and that adds to the checks that are required anyway."""
 DECLARED = "one_recorder"

@@ -435,7 +435,10 @@ class Trace:
         return self.seq if column is None else column.array
 
     def get(self, name: str) -> Column | None:
-        """Returns a column of scalars, or None if it was not recorded."""
+        """Returns a column of scalars, or None if it was not recorded.
+
+        Its `array` has the values, and `filled` says which rows have one. Both are read-only.
+        """
         column = self.columns.get(name)
         return column if isinstance(column, Column) else None
 
