@@ -233,10 +233,6 @@ class TestAccepted:
         assert trace.fields(0)["mine.list"] == [1, 2]
         assert "mine.blob" in trace.fields(0)
 
-    def test_only_the_requested_columns_are_read(self, tmp_path: Path) -> None:
-        trace = read_parquet(write(tmp_path / "t", {**GOOD, "x": [1, 2, 3]}), columns=["message"])
-        assert set(trace.columns) == {"message"}
-
     def test_a_trace_without_rows(self, tmp_path: Path) -> None:
         empty = {"process": pa.array([], pa.string()), "kind": pa.array([], pa.string())}
         trace = read_parquet(write(tmp_path / "t", empty))

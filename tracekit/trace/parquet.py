@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -19,7 +19,7 @@ from tracekit.base.arrow_functions import from_integers
 from tracekit.base.memory import installed, shared, too_large
 from tracekit.errors import TracekitError
 from tracekit.trace.building.assemble import ROW_REASONS, assemble, limit_columns, validate_columns
-from tracekit.trace.building.vectors import VECTORS, NamedClocks, field_name
+from tracekit.trace.building.vectors import VECTORS, NamedClocks
 from tracekit.trace.columns import (
     AnyColumn,
     Column,
@@ -35,7 +35,7 @@ from tracekit.trace.files.storage import RemotePath, VirtualPath, as_path
 from tracekit.trace.provenance.accounts import Account, Shape, accounts_from_json
 from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.run import Run
-from tracekit.trace.schema import FIELD, REQUIRED, VERSION, FindField, Kind, Type
+from tracekit.trace.schema import FIELD, VERSION, FindField, Kind, Type
 from tracekit.trace.tables.arrow_types import (
     as_field,
     as_strings,
@@ -70,7 +70,6 @@ Progress = Callable[[int, int], None]
 
 def read_parquet(
     path: str | os.PathLike[str],
-    columns: Collection[str] | None = None,
     progress: Progress | None = None,
     find_field: FindField = FIELD.get,
 ) -> Trace:
@@ -78,8 +77,6 @@ def read_parquet(
 
     Parameters
     ----------
-    columns: the columns to read in addition to the required ones, or None for all. Missing ones are
-        ignored.
     progress: called with the number of rows read and the total, possibly from another thread.
     find_field: gives the fields whose types a column gets, if another tool has changed them.
 
@@ -90,7 +87,7 @@ def read_parquet(
         version.
     """
     try:
-        return _read(open_parquet(as_path(path)), str(as_path(path)), columns, progress, find_field)
+        return _read(open_parquet(as_path(path)), str(as_path(path)), progress, find_field)
     except UnicodeDecodeError as error:
         raise damaged(str(path), error) from None
 
@@ -244,7 +241,6 @@ def from_rows(
         table.schema,
         len(table),
         place,
-        None,
         read,
         lambda: table["process"].chunks,
         find_field,
@@ -283,7 +279,6 @@ def _converted(table: pa.Table) -> pa.Table:
 def _read(
     file: SharedFile,
     place: str,
-    columns: Collection[str] | None,
     progress: Progress | None,
     find_field: FindField,
 ) -> Trace:
@@ -293,9 +288,8 @@ def _read(
     with file:
         if not _has_own_types(file.schema_arrow) or range_indexes(file.schema_arrow):
             table = _converted(_whole(file, place))
-            return from_rows(
-                table.select(_wanted(table.column_names, columns, place)), place, find_field
-            )
+            validate_columns(table.column_names, place)
+            return from_rows(table, place, find_field)
 
         def process_batches() -> Iterable[pa.Array]:
             return (
@@ -308,28 +302,16 @@ def _read(
             file.schema_arrow,
             file.metadata.num_rows,
             place,
-            columns,
             read,
             process_batches,
             find_field,
         )
 
 
-def _wanted(names: list[str], columns: Collection[str] | None, place: str) -> list[str]:
-    wanted = [
-        name
-        for name in names
-        if columns is None or field_name(name) in columns or name in (*REQUIRED, "seq", ROW_NUMBER)
-    ]
-    validate_columns(wanted, place)
-    return wanted
-
-
 def _assemble(
     schema: pa.Schema,
     rows: int,
     place: str,
-    columns: Collection[str] | None,
     read: Callable[[list[str], list[str], list[SetAside]], dict[str, AnyColumn]],
     process_batches: Callable[[], Iterable[pa.Array]],
     find_field: FindField,
@@ -352,7 +334,8 @@ def _assemble(
     metadata = declarations_in(schema)
     inferred = _check_version(metadata, place)
     removed = removed_rows(metadata, total_rows or rows, place)
-    wanted = _wanted(schema.names, columns, place)
+    wanted = schema.names
+    validate_columns(wanted, place)
     if ROW_COUNT in metadata:  # The labels that pandas gave a trace's rows are not a field.
         wanted = [name for name in wanted if not name.startswith("__index_level_")]
     processes = _processes(metadata, place)
