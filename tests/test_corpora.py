@@ -111,7 +111,7 @@ def test_the_folder_is_the_strongest_weak_level_that_holds(entry: dict[str, Any]
 )
 def test_the_workloads_of_elle_and_jepsen(entry: dict[str, Any]) -> None:
     (trace,) = read(entry)
-    (found,) = analyze(trace, model=entry["model"].replace("_", "-")).required
+    (found,) = analyze(trace, options=Options(model=entry["model"].replace("_", "-"))).required
     assert str(found.verdict) == verdict_of(entry)
     assert entry["check"] in (found.check, "the workload named by the model")
 

@@ -10,6 +10,7 @@ import pytest
 
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
+from tracekit.execution import Options
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
@@ -32,7 +33,7 @@ TWO = 'count(raft.role == "leader") >= 2'
 
 
 def test_a_possible_state_violates_a_never_predicate() -> None:
-    result = analyze(two_leaders(told=False), check=["clock"], never=TWO)
+    result = analyze(two_leaders(told=False), check=["clock"], options=Options(never=(TWO,)))
     found = next(c for c in result.required if c.check == "predicate.never")
     assert found.verdict is Verdict.VIOLATED
     assert result.exit_code == 1
@@ -42,7 +43,7 @@ def test_a_possible_state_violates_a_never_predicate() -> None:
 
 
 def test_a_state_that_messages_exclude_does_not_violate_a_never_predicate() -> None:
-    result = analyze(two_leaders(told=True), check=["clock"], never=TWO)
+    result = analyze(two_leaders(told=True), check=["clock"], options=Options(never=(TWO,)))
     assert next(c for c in result.required if c.check == "predicate.never").verdict is Verdict.HOLDS
 
 
@@ -54,11 +55,11 @@ def test_an_unmatched_message_may_explain_a_violation(never: bool) -> None:
     told = two_leaders(told=True)
     nameless = replace(told, columns={k: v for k, v in told.columns.items() if k != "message"})
     if never:
-        options = {"never": TWO}
+        options = Options(never=(TWO,))
     else:
-        options = {"inevitable": 'raft.role["n1"] == "follower" and raft.role["n2"] == None'}
+        options = Options(inevitable=('raft.role["n1"] == "follower" and raft.role["n2"] == None',))
     for trace, verdict in ((nameless, Verdict.UNKNOWN), (told, Verdict.HOLDS)):
-        result = analyze(trace, check=["predicate"], **options)
+        result = analyze(trace, check=["predicate"], options=options)
         (found,) = (c for c in result.required if c.check.startswith("predicate"))
         assert found.verdict is verdict
         assert verdict is Verdict.HOLDS or "n2:0" in found.reasons[0]
@@ -73,7 +74,7 @@ def test_receives_from_other_processes_explain_no_violation() -> None:
     builder.add({"process": "n1", "kind": "internal", "raft.role": "follower"})
     builder.add({"process": "n1", "kind": "send", "message": 1})
     builder.add({"process": "n3", "kind": "receive", "message": 1})
-    result = analyze(builder.build(), check=["predicate"], never=TWO)
+    result = analyze(builder.build(), check=["predicate"], options=Options(never=(TWO,)))
     assert (
         next(c for c in result.required if c.check == "predicate.never").verdict is Verdict.VIOLATED
     )
@@ -85,7 +86,7 @@ def test_events_left_out_excuse_where_they_lie_within_the_cut() -> None:
         builder.add({"process": "n1", "kind": "internal", "seq": 0, "raft.role": "leader"})
         builder.add({"process": "n1", "kind": "internal", "seq": 4, "raft.role": "follower"})
         builder.add({"process": "n2", "kind": "internal", "seq": seq, "raft.role": "leader"})
-        result = analyze(builder.build(), check=["predicate"], never=TWO)
+        result = analyze(builder.build(), check=["predicate"], options=Options(never=(TWO,)))
         found = next(c for c in result.required if c.check == "predicate.never")
         assert found.verdict is verdict, "what n1 did later decides nothing; what n2 did before may"
 
@@ -98,7 +99,7 @@ def test_a_later_copy_that_may_have_arrived_excuses() -> None:
     builder.add({"process": "n1", "kind": "send", "message": 1})
     builder.add({"process": "n2", "kind": "receive", "message": 1})
     builder.add({"process": "n2", "kind": "internal", "raft.role": "leader"})
-    result = analyze(builder.build(), check=["predicate"], never=TWO)
+    result = analyze(builder.build(), check=["predicate"], options=Options(never=(TWO,)))
     found = next(c for c in result.required if c.check == "predicate.never")
     assert found.verdict is Verdict.UNKNOWN and "later copy" in found.reasons[0]
 
@@ -114,7 +115,9 @@ def test_a_later_copy_that_may_have_arrived_excuses() -> None:
 def test_an_inevitable_predicate_gets_the_expected_verdict(
     expression: str, verdict: Verdict
 ) -> None:
-    result = analyze(two_leaders(told=False), check=["clock"], inevitable=expression)
+    result = analyze(
+        two_leaders(told=False), check=["clock"], options=Options(inevitable=(expression,))
+    )
     assert next(c for c in result.required if c.check == "predicate.inevitable").verdict is verdict
 
 
@@ -125,7 +128,7 @@ def test_an_undecidable_predicate_is_unknown() -> None:
         for i in range(8):
             builder.add({"process": f"n{i}", "kind": "internal", "raft.term": step})
     hard = " and ".join(f'raft.term["n{i}"] < raft.term["n{(i + 1) % 8}"]' for i in range(8))
-    result = analyze(builder.build(), check=["clock"], never=hard, budget=0.2)
+    result = analyze(builder.build(), check=["clock"], options=Options(never=(hard,), budget_s=0.2))
     found = next(c for c in result.required if c.check == "predicate.never")
     assert found.verdict is Verdict.UNKNOWN
     assert found.reasons
@@ -140,7 +143,7 @@ def test_predicate_checks_are_absent_without_an_expression() -> None:
 
 def test_a_mistake_points_at_its_column() -> None:
     with pytest.raises(TracekitError) as caught:
-        analyze(two_leaders(told=True), never='raft.rol["n1"] == 1')
+        analyze(two_leaders(told=True), options=Options(never=('raft.rol["n1"] == 1',)))
     assert caught.value.code == "TK304"
 
 
@@ -152,8 +155,8 @@ def test_skipped_or_unrecorded_events_leave_a_predicate_undecided() -> None:
         "row 9", "a Lamport timestamp is negative or at least 2^63", "x", "lamport"
     )
     started = {"n1": {"start": True, "end": False}}
-    never = {"never": TWO}
-    inevitable = {"inevitable": TWO}
+    never = Options(never=(TWO,))
+    inevitable = Options(inevitable=(TWO,))
     for told, options, aside, coverage, verdict in (
         (True, never, bad_row, {}, Verdict.UNKNOWN),
         (False, never, bad_row, {}, Verdict.UNKNOWN),
@@ -172,7 +175,7 @@ def test_skipped_or_unrecorded_events_leave_a_predicate_undecided() -> None:
             set_aside=SetAsides.of([aside] if aside else []),
         )
         found = next(
-            c for c in analyze(trace, **options).required if c.check.startswith("predicate.")
+            c for c in analyze(trace, options=options).required if c.check.startswith("predicate.")
         )
         assert found.verdict is verdict, (told, aside, coverage)
         assert verdict is not Verdict.UNKNOWN or "as far as recorded" in found.reasons[0]

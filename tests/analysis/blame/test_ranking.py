@@ -16,6 +16,7 @@ from tests.support.examples import recording
 from tracekit.analysis.blame.ranking import causes_first, in_causal_order
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
+from tracekit.execution import Options
 from tracekit.results import Violation
 
 
@@ -183,7 +184,7 @@ class TestNoFalseStatements:
     @pytest.mark.slow
     def test_no_stale_reads_is_said_only_where_none_is_possible(self) -> None:
         def remark(text: str, skew_ns: int = 0) -> str:
-            return analyze(recording(text), skew=f"{skew_ns}ns")[
+            return analyze(recording(text), options=Options(skew_ns=skew_ns))[
                 "consistency.bounded-staleness"
             ].remark
 

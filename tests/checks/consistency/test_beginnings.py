@@ -22,6 +22,7 @@ from tests.oracle.objects import OBJECTS
 from tests.support.selection import Search
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
+from tracekit.execution import Options
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
@@ -124,7 +125,7 @@ def test_an_object_begins_as_declared_or_with_whatever_fits(model: str, search: 
 
 
 def every(trace: Any, model: str | None = None) -> dict[str, CheckResult]:
-    return {found.check: found for found in analyze(trace, model=model).checks}
+    return {found.check: found for found in analyze(trace, options=Options(model=model)).checks}
 
 
 ZERO = [

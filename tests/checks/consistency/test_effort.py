@@ -9,7 +9,7 @@ from benchmarks.workloads.objects import appended_texts, causal_store, registers
 from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency import effort, ladder
 from tracekit.checks.consistency.linearizability.check import EXCUSING_SKEW, LATER_WITNESSES
-from tracekit.execution import STEPS_PER_SECOND, Budget, counting_budgets
+from tracekit.execution import STEPS_PER_SECOND, Budget, Options, counting_budgets
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.report.terminal import render
 from tracekit.results import CheckResult, Verdict
@@ -116,7 +116,7 @@ def test_without_an_allowance_only_the_first_witness_is_minimized(tmp_path, no_a
 def test_a_hard_search_for_skew_is_given_up_and_named(tmp_path):
     everyday.set_that_loses_members(tmp_path / "set.jsonl", 200, is_timed=True)
     with counting_budgets() as budgets:
-        result = analyze(tmp_path / "set.jsonl", model="set")
+        result = analyze(tmp_path / "set.jsonl", options=Options(model="set"))
     assert result.exit_code == 1
     assert sum(budget.steps for budget in budgets) < STEPS_PER_SECOND / 2
     assert f"SKIPPED       {EXCUSING_SKEW}; use --all" in render(result)

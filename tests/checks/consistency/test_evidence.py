@@ -11,6 +11,7 @@ import pytest
 from tests.analysis.parts.compare import in_parts
 from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
+from tracekit.execution import Options
 from tracekit.results import Violation
 from tracekit.trace.trace import Trace
 
@@ -37,7 +38,7 @@ def history(calls: list[str], key: str = "k") -> Trace:
 
 
 def witness(model: str, calls: list[str], check: str = LINEARIZABLE) -> Violation:
-    return analyze(history(calls), check=check, model=model)[check].violations[0]
+    return analyze(history(calls), check=check, options=Options(model=model))[check].violations[0]
 
 
 def clients(violation: Violation) -> set[str]:

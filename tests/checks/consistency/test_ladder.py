@@ -234,8 +234,8 @@ def test_a_thin_air_read_is_found_in_a_history_without_writes() -> None:
     builder = TraceBuilder()
     for kind, value in (("invoke", None), ("ok", 1)):
         builder.add({"process": "a", "kind": kind, "f": "read", "value": value})
-    empty = "register:initial=nil"
-    found = by_name(analyze(builder.build(), expect="causal", model=empty).checks)[
+    empty = Options(model="register:initial=nil")
+    found = by_name(analyze(builder.build(), expect="causal", options=empty).checks)[
         "consistency.causal"
     ]
     assert found.verdict is Verdict.VIOLATED and found.violations[0].anomaly == "ThinAirRead"

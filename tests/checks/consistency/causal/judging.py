@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tracekit.analysis.whole import analyze
-from tracekit.execution import Execution, Options
+from tracekit.execution import Options
 from tracekit.results import CheckResult
 from tracekit.trace.trace import Trace
 
@@ -13,7 +13,7 @@ CM = "consistency.causal-memory"
 
 
 def judge(trace: Trace, name: str, **options: object) -> CheckResult:
-    result = analyze(Execution(trace, Options(**options)), check=[name])  # type: ignore[arg-type]
+    result = analyze(trace, check=[name], options=Options(**options))  # type: ignore[arg-type]
     return next(c for c in result.checks if c.check == name)
 
 

@@ -7,14 +7,14 @@ from typing import Any
 from tests.checks.consistency.histories import trace_of
 from tests.oracle.linearizability import Op
 from tracekit.analysis.whole import analyze
-from tracekit.execution import Execution, Options
+from tracekit.execution import Options
 from tracekit.results import CheckResult
 from tracekit.trace.trace import Trace
 
 
 def judge(trace: Trace, model: str | None = None, **options: Any) -> CheckResult:
     result = analyze(
-        Execution(trace, Options(model=model, **options)), check=["consistency.linearizable"]
+        trace, check=["consistency.linearizable"], options=Options(model=model, **options)
     )
     [found] = [c for c in result.checks if c.check == "consistency.linearizable"]
     return found

@@ -11,6 +11,7 @@ import pytest
 
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
+from tracekit.execution import Options
 from tracekit.results import CheckResult
 
 Call = tuple[Any, ...]
@@ -30,7 +31,7 @@ def judged(model: str | None, *calls: Call, **more: Any) -> CheckResult:
         for kind, value in (("invoke", argument), (end[0] if end else "ok", answer))
     ]
     Path("history.json").write_text("\n".join(map(json.dumps, rows)))
-    (found,) = analyze("history.json", model=model, **more).required
+    (found,) = analyze("history.json", options=Options(model=model), **more).required
     return found
 
 

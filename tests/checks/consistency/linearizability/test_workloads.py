@@ -8,6 +8,7 @@ import pytest
 
 from tests.checks.consistency.linearizability.workloads import DURABLE, Call, judged
 from tracekit.analysis.whole import analyze
+from tracekit.execution import Options
 from tracekit.report.headline import what_holds
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
@@ -195,7 +196,7 @@ def test_calls_of_one_moment_keep_the_order_of_their_client() -> None:
                 builder.add(
                     {"process": process, "kind": kind, "f": f, "value": value, "time_ns": 7}
                 )
-        result = analyze(builder.build(), model="counter")
+        result = analyze(builder.build(), options=Options(model="counter"))
         assert (
             next(c for c in result.checks if c.check == "consistency.linearizable").verdict
             is verdict

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from tracekit.analysis.whole import analyze
+from tracekit.execution import Options
 from tracekit.results import CheckResult
 from tracekit.trace.builder import TraceBuilder
 
@@ -32,7 +33,7 @@ def judged(
     )
     for row in ordered:
         builder.add({name: value for name, value in row.items() if value is not None})
-    result = analyze(builder.build(), model=model, **more)
+    result = analyze(builder.build(), options=Options(model=model), **more)
     return next(found for found in result.checks if found.check == name)
 
 
