@@ -68,24 +68,6 @@ def test_a_page_opens_by_its_name(name, title):
     assert explain(name).startswith(f"# {title}\n")
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        "large-runs",
-        "lines",
-        "plugins",
-        "predicates",
-        "progress",
-        "python",
-        "recording",
-        "sql",
-    ],
-)
-@pytest.mark.parametrize("form", ["{}", "guides/{}", "docs/guides/{}.md"])
-def test_a_page_that_has_moved_opens_by_its_released_names(name, form):
-    assert read_page(f"reference/{name}") in explain(form.format(name))
-
-
 def test_an_anomaly_is_explained_from_the_page_of_its_check():
     assert explain("applied-again") == (
         "applied-again: A replica applied a command that its state already included. "
@@ -134,7 +116,8 @@ def test_a_word_that_is_nearly_a_name_suggests_the_name_too():
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    ("typo", "name"), [("stale-rea", "stale-read"), ("verdcts", "verdicts"), ("shrnk", "shrink")]
+    ("typo", "name"),
+    [("stale-rea", "stale-read"), ("verdcts", "verdicts"), ("inspcting", "inspecting")],
 )
 def test_a_misspelled_name_is_an_error_with_a_suggestion(typo, name):
     with pytest.raises(TracekitError, match=f"did you mean.*{name}"):

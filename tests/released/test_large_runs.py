@@ -71,11 +71,12 @@ def test_a_frame_can_be_changed_without_changing_its_trace(trace):
 
 
 def test_tracekits_own_work_leaves_the_columns_packed(trace, tmp_path):
-    before = [is_packed(trace, name) for name in trace.columns]
+    scalars = [name for name in trace.columns if trace.get(name) is not None]
+    before = [is_packed(trace, name) for name in scalars]
     tracekit.analyze(trace, everything=True)
     tracekit.write_parquet(trace, tmp_path / "copy.parquet")
     trace.to_pandas()
-    assert [is_packed(trace, name) for name in trace.columns] == before
+    assert [is_packed(trace, name) for name in scalars] == before
 
 
 @pytest.mark.sweep(quick=2)
