@@ -60,7 +60,6 @@ def analyze(
     expect: str | None = None,
     everything: bool = False,
     options: Options | None = None,
-    command: str = "",
     progress: Progress | None = None,
     brief: bool = False,
 ) -> RunResult:
@@ -103,7 +102,7 @@ def analyze(
     digest = finish_hashing()
     result = conclude(request, execution, results, not_checked, digest)
     result = with_progress(result, execution, request.progress)
-    return replace(result, seconds=time.perf_counter() - started, command=command)
+    return replace(result, seconds=time.perf_counter() - started)
 
 
 @contextmanager
