@@ -61,7 +61,9 @@ def _convert(column: AnyColumn, wanted: Type, *, may_be_rounded: bool = False) -
     if isinstance(column, ListColumn):
         if wanted not in _MEMBERS or not isinstance(column.items, Column):
             return column
-        return replace(column, items=_convert(column.items, _MEMBERS[wanted]))
+        items = _convert(column.items, _MEMBERS[wanted])
+        assert isinstance(items, Column), "the members of a list are scalars"
+        return replace(column, items=items)
     if column.texts is not None:
         return _parse(column, wanted) if len(column.texts) else column
 
