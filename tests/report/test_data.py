@@ -109,7 +109,7 @@ def test_causes_come_first_whatever_the_clocks_say(execution: Execution) -> None
 def test_where_clocks_agree_events_stand_in_time() -> None:
     _, execution = figure8()
     times = Times(execution)
-    assert (np.diff(times.array[in_order(execution, times)]) >= 0).all()
+    assert (np.diff(times.values[in_order(execution, times)]) >= 0).all()
 
 
 def test_the_time_axis_is_named() -> None:

@@ -292,8 +292,11 @@ class History:
         """The key and the client of the operation that violates a rule."""
         return {"key": self.keys[1][int(self.keys[0][operation])], "client": self.client(operation)}
 
-    def unwritten(self, read: Operation) -> Violation:
-        """The violation for a read of a value that no earlier, successful write explains."""
+    def unwritten(self, read: Operation, anomaly: str = "") -> Violation:
+        """The violation for a read of a value that no earlier, successful write explains.
+
+        anomaly: the name to report, if the model has its own.
+        """
         failed, later = self._find_writes_of_value(read)
         name = "unwritten-value"
         shown: list[Operation] = []
@@ -311,7 +314,7 @@ class History:
         else:
             clause = "but no recorded operation wrote it"
         summary = f"{self.did(read)}, {clause}."
-        return self.violation(name, summary, read, shown, ties, self.facts(read))
+        return self.violation(anomaly or name, summary, read, shown, ties, self.facts(read))
 
     def _find_writes_of_value(self, read: Operation) -> tuple[Int64, Int64]:
         """Returns the failed writes that a read may have seen, and the other writes of its value."""
