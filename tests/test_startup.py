@@ -26,6 +26,7 @@ SLOW_TO_IMPORT = {
     "importlib.metadata",
     "tomllib",
     "rich",
+    "msgspec",
 }
 
 

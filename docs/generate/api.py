@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import inspect
 import re
+from annotationlib import Format
 from collections.abc import Iterator
 from enum import Enum
 from functools import cached_property
@@ -196,7 +197,7 @@ def _signature(value: Any, owner: str = "") -> str:
     A default that has no literal is shown as three dots. After a parameter that `MEMBERS` leaves
     out, the others are shown as keywords, since their positions are not apparent.
     """
-    signature = inspect.signature(value)
+    signature = inspect.signature(value, annotation_format=Format.STRING)
     words: list[str] = []
     has_gap = False
     for parameter in signature.parameters.values():

@@ -6,6 +6,7 @@ tests/test_cases.py opens the files that the releases stored.
 from __future__ import annotations
 
 import importlib
+import inspect
 import json
 import pickle
 import re
@@ -23,6 +24,7 @@ from tracekit.base.pages import pages
 from tracekit.base.pages.manual import manual, read_page
 from tracekit.base.statements import Code
 from tracekit.execution import Execution, Options
+from tracekit.order.happens_before import HappensBefore
 
 HERE = Path(__file__).parent
 VIOLATIONS = dict(
@@ -37,6 +39,18 @@ def test_every_name_in_the_manual_can_be_imported():
     assert sorted(documented["tracekit"]) == sorted(tracekit.__all__)
     for module, names in documented.items():
         assert all(hasattr(importlib.import_module(module), name) for name in names), module
+
+
+def test_the_annotations_of_documented_functions_can_be_evaluated():
+    """`inspect.signature` does that, in notebooks and in mocks."""
+    values = [
+        getattr(importlib.import_module(module), name)
+        for module, names in public_names().items()
+        for name in names
+    ]
+    classes = [HappensBefore, *filter(inspect.isclass, values)]
+    methods = [one for cls in classes for name, one in vars(cls).items() if name[0] != "_"]
+    assert all(map(inspect.signature, filter(inspect.isfunction, values + methods)))
 
 
 def test_the_manual_imports_only_listed_names():

@@ -188,3 +188,13 @@ def test_transactions() -> None:
             if not aborted:
                 with pytest.raises(CheckFailed, match="Lost update"):
                     recorder.check()
+
+
+def test_a_client_may_have_annotations_that_only_a_type_checker_resolves():
+    class Store:
+        def write(self, key: Key, value: Value) -> None:  # noqa: F821
+            pass
+
+    with Recording() as recording:
+        recording.wrap(Store()).write("x", 1)
+        assert len(recording.trace()) == 2

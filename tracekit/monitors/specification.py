@@ -6,6 +6,7 @@ See Lamport, Specifying Systems, 2002.
 from __future__ import annotations
 
 import inspect
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, ClassVar, NoReturn, Self
@@ -78,7 +79,7 @@ class Specification:
         for name in (
             n
             for base in reversed(cls.__mro__)
-            for n in inspect.get_annotations(base)
+            for n in get_annotations(base, format=Format.STRING)
             if n[0] != "_"
         ):
             if name not in members:

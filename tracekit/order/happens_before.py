@@ -40,6 +40,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
+lazy import networkx as nx
 
 from tracekit.base.arrays import Rows, concat, factorize, order_by, unique
 from tracekit.base.immutable import immutable
@@ -54,8 +55,6 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
-    import networkx as nx
-
     from tracekit.order.missing_links import MissingLinks
 
 SAME_PROCESS = Statement(Link.PROGRAM_ORDER, "same process")
@@ -716,8 +715,6 @@ class HappensBefore:
         guesses: also link receives without a known send to their likeliest one. Those edges have
             ``guessed=True``.
         """
-        import networkx as nx
-
         from tracekit.order.event_graph import describe_events
 
         graph: nx.DiGraph[str] = nx.DiGraph()

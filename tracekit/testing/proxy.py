@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import sys
+from annotationlib import Format
 from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future
 from datetime import timedelta
@@ -223,7 +224,9 @@ def _arguments(
 ) -> dict[str, Any]:
     """The given arguments in signature order, keyed by name, or by position if they have none."""
     try:
-        parameters = list(inspect.signature(function).parameters.values())
+        # Its annotations may name what only a type checker imports.
+        signature = inspect.signature(function, annotation_format=Format.FORWARDREF)
+        parameters = list(signature.parameters.values())
     except TypeError, ValueError:  # written in C
         parameters = []
     names = [

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
+lazy import pandas as pd
 
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable, immutable_value
@@ -39,8 +40,6 @@ from tracekit.trace.run import DECLARED, SUBJECTS, UNORDERED, Run, about_subject
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 if TYPE_CHECKING:
-    import pandas as pd
-
     from tracekit.base.event_names import EventNames
 
 

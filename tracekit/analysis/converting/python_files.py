@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -24,10 +23,8 @@ from tracekit.trace.parquet import Progress
 from tracekit.trace.provenance.accounts import DRAFTED, has_other_lines
 from tracekit.trace.provenance.fingerprints import take_fingerprint
 from tracekit.trace.trace import Trace, require_trace
+lazy from tracekit.inputs.whole.python_values import DataFrameLike, Source
 lazy from tracekit.trace.origins.stamp import Writer
-
-if TYPE_CHECKING:
-    from tracekit.inputs.whole.python_values import DataFrameLike, Source
 
 
 def read_trace(

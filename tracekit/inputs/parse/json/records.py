@@ -23,6 +23,8 @@ from tracekit.base.arrow_functions import match_regex
 from tracekit.inputs.parse.json.cells import JsonText, Members
 from tracekit.trace.columns import matching, numbers_of
 
+FEW_LINES = 200
+"""Python parses this many lines in less time than it takes to import msgspec."""
 REPEATED_KEY = "the object has two different values for {}"
 MAX_KEYS = 40
 
@@ -89,6 +91,8 @@ def is_start_of_object(line: str) -> bool:
 
 def parse_lines(lines: list[bytes]) -> list[dict[str, Any] | None]:
     """Does what `parse_object` does for each line, several times as fast."""
+    if len(lines) < FEW_LINES:
+        return list(map(parse_object, lines))
     needs_care = matching(pa.array(lines, pa.large_binary()), exact_json.UNUSUAL_NUMBER).tolist()
     rows = []
     for line, is_unusual in zip(lines, needs_care, strict=True):
