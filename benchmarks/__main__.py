@@ -26,8 +26,6 @@ the same workload at that multiple of its size.
 `benchmarks.against` compares the lines with another commit.
 """
 
-from __future__ import annotations
-
 import os
 import platform
 import re

@@ -8,8 +8,6 @@ times if it seems slower, and the lowest figures are compared. To look closer at
 from its name and ``--scale 1``. The exit code is 1 if any line got slower or fails.
 """
 
-from __future__ import annotations
-
 import argparse
 import shutil
 import subprocess

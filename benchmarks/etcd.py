@@ -1,7 +1,5 @@
 """Writes etcd's file formats. It shares no code with their readers, so tests use it too."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 They are small enough to be written line by line.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta

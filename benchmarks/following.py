@@ -8,8 +8,6 @@ many events a second tracekit can check, and written at a fixed rate, which show
 violation is printed.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import multiprocessing

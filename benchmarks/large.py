@@ -5,8 +5,6 @@ GB), and SCALE multiplies their size. PAIRS says how often a pair is run.
 Memory is the largest sum of the resident memory of all processes, sampled every 20 ms.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

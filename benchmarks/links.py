@@ -4,8 +4,6 @@ Every reference protocol runs on FIFO channels without faults, and on its usual 
 faults that the seed chooses. The last table shows how the time grows on one busy channel.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from dataclasses import replace

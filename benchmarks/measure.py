@@ -1,7 +1,5 @@
 """Times whole processes, in pairs."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

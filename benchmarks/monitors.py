@@ -3,8 +3,6 @@
 Times are CPU seconds.
 """
 
-from __future__ import annotations
-
 import runpy
 import time
 from pathlib import Path

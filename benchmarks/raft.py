@@ -3,8 +3,6 @@
 The clients read, write and compare-and-set.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace

@@ -5,8 +5,6 @@ servers, and differ each time. A name is one of `RECORDINGS`, or a workload and 
 ``register-1000.edn``. SCALE multiplies the size.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import struct

@@ -3,8 +3,6 @@
 The clients rest for a moment between its stretches.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path

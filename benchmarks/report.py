@@ -8,8 +8,6 @@ FOLDER caches them. "First picture" is when the lanes are drawn and can be moved
 every field is unpacked too.
 """
 
-from __future__ import annotations
-
 import shutil
 import statistics
 import sys

@@ -7,8 +7,6 @@ processor time for each history. FOLDER remembers where that was too little, sin
 takes most of an hour.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

@@ -2,8 +2,6 @@
 benchmarks.transaction_formats
 """
 
-from __future__ import annotations
-
 import tempfile
 import time
 from pathlib import Path

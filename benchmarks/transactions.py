@@ -1,7 +1,5 @@
 """Generates histories of any size for a correct transactional store. Tests use them too."""
 
-from __future__ import annotations
-
 import heapq
 from bisect import bisect
 from collections import defaultdict

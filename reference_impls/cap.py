@@ -4,8 +4,6 @@ Every protocol with reading and writing clients runs with partitions as its only
 then measures what the clients got: unanswered requests, or stale reads. The exit code is 0.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections import Counter
 

@@ -3,8 +3,6 @@
 A protocol is a package under `protocols` whose `protocol` module defines ``DESIGN``.
 """
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 from functools import cache

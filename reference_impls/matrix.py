@@ -9,8 +9,6 @@ until its check has caught it, up to fifty. The exit code is 0 if every mutant w
 check that it names, and the correct protocol by none.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections import Counter

@@ -10,8 +10,6 @@ you name one. The exit code is 0 if all runs hold. ``all`` runs every protocol.
 ones with an odd seed. ``all`` then means the protocols that tolerate it.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time

@@ -4,8 +4,6 @@
 because every version of pyarrow writes slightly different bytes.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from recipes import SAMPLES

@@ -2,8 +2,6 @@
 test is a failure, unless it needs recordings that are not part of the project.
 """
 
-from __future__ import annotations
-
 import gc
 import logging
 import os

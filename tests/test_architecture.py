@@ -2,8 +2,6 @@
 start-up may import.
 """
 
-from __future__ import annotations
-
 import ast
 import gc
 import re

@@ -1,7 +1,5 @@
 """`Execution.assuming` replaces a derived result in a copy."""
 
-from __future__ import annotations
-
 import pytest
 
 from tracekit.execution import Execution

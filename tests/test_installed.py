@@ -1,7 +1,5 @@
 """tracekit works outside the checkout, whether it comes from a wheel or from a git URL."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -4,8 +4,6 @@ docs/reference/limits.md lists the limits. Those of the OTLP receiver are tested
 tests/record/test_otlp.py.
 """
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

@@ -2,8 +2,6 @@
 LLVM.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import ntpath

@@ -2,8 +2,6 @@
 cannot be written.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -2,8 +2,6 @@
 not be ignored.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A small history costs little more than its imports, so these tests count them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from random import Random
 

@@ -2,8 +2,6 @@
 (docs/reference/limits.md).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pickle

@@ -9,8 +9,6 @@ Names are imported when first used, so that ``import tracekit`` costs nothing.
 PYTEST_DONT_REWRITE (else pytest warns if this package, which has a plugin, was imported before it)
 """
 
-from __future__ import annotations
-
 import importlib
 from typing import TYPE_CHECKING, Any
 

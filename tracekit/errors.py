@@ -7,8 +7,6 @@ Codes: TK1xx reading and writing traces, TK2xx foreign formats and mappings, TK3
 TK4xx simulation, TK5xx recording real systems.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from enum import StrEnum

@@ -3,8 +3,6 @@
 Everything derived from its trace is computed on first use, and only once.
 """
 
-from __future__ import annotations
-
 import gc
 import weakref
 from collections.abc import Callable, Iterable, Iterator

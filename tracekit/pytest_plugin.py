@@ -3,8 +3,6 @@
 Every project that has tracekit installed loads it, so it imports little.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Other packages add checks and formats through entry points (docs/reference/plugins.md).
 """
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 import re

@@ -4,8 +4,6 @@ The JSON form is part of a contract, ``tracekit.result/1``; its schema ships as
 ``tracekit/result.schema.json``.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import field, replace

@@ -1,7 +1,5 @@
 """Records broken clusters in a folder, or judges the recordings in it. Exits with 1 on a miss."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

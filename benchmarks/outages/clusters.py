@@ -1,7 +1,5 @@
 """The clusters that get broken. Each logs what it would log in production."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import closing
 from typing import Any, NamedTuple

@@ -11,8 +11,6 @@ count as a miss:
   line. So may one that began before the last 200 lines.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The ways to break a cluster, and how a run is recorded."""
 
-from __future__ import annotations
-
 import json
 import math
 import shutil

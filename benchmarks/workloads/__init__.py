@@ -14,8 +14,6 @@ A history has a method for each format in which it can be written:
     bincode               dbcop's binary format, which VeriStrong reads
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -1,7 +1,5 @@
 """A history of calls to single objects, in the formats of tracekit and of its peers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

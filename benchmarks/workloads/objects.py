@@ -1,7 +1,5 @@
 """Simulated registers, key-value stores, queues and stacks."""
 
-from __future__ import annotations
-
 from collections import deque
 
 import numpy as np

@@ -1,7 +1,5 @@
 """When the calls of concurrent clients begin, take effect and end."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -2,8 +2,6 @@
 have a bug.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import defaultdict
 from dataclasses import dataclass

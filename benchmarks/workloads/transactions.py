@@ -1,7 +1,5 @@
 """Simulated transactional stores, and the formats of their histories."""
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 from pathlib import Path

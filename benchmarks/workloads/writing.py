@@ -1,7 +1,5 @@
 """Writes text and Parquet, a column at a time."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

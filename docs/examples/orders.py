@@ -6,8 +6,6 @@
 Each process writes its log, orders.jsonl and stock.jsonl, to the current folder. SIGTERM ends it and closes the log.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import signal

@@ -4,8 +4,6 @@ The tests are ``catch-up`` and ``rejoin``. The network and the clock are simulat
 gives the same log. The guide "My Raft lab fails" finds and repairs both bugs.
 """
 
-from __future__ import annotations
-
 import random
 import sys
 from collections import defaultdict

@@ -5,8 +5,6 @@ tracekit convert orders.jsonl stock.jsonl customer.jsonl -o run.parquet
 tracekit analyze run.parquet
 """
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import sys

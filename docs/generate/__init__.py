@@ -3,8 +3,6 @@
 A test compares them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The page of real anomalies, from the same rows that ``python -m tests.record.anomalies`` runs."""
 
-from __future__ import annotations
-
 import tomllib
 from dataclasses import dataclass
 from pathlib import Path

@@ -2,8 +2,6 @@
 makes public.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 from annotationlib import Format

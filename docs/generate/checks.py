@@ -1,7 +1,5 @@
 """The lists that follow from the checks' pages: the index and the site's menu."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from pathlib import Path

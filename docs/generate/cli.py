@@ -1,7 +1,5 @@
 """The reference of the command line, from the commands' help."""
 
-from __future__ import annotations
-
 import inspect
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """The page on limits and security, whose numbers are the constants in the code."""
 
-from __future__ import annotations
-
 import re
 from importlib import import_module
 

@@ -1,7 +1,5 @@
 """Turns the plain text of help and docstrings into Markdown."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from pathlib import Path

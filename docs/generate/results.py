@@ -1,7 +1,5 @@
 """The page on JSON results, with the codes that they use."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from enum import StrEnum

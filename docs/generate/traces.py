@@ -1,7 +1,5 @@
 """The pages on the trace format and on each domain's fields and events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from docs.generate.markdown import inline, table, template

@@ -10,8 +10,6 @@ Neither protocol implements the writes themselves, only the decision about them.
 truncated (7.4), so it grows for the whole run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random

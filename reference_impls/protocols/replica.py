@@ -11,8 +11,6 @@ The stores differ in when an update may take effect, and in what it does. Log tr
 implemented.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

@@ -9,8 +9,6 @@ may forward what it has received, but it never forges a message from an honest p
 A strategy's docstring is shown to users as the help for its setting.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any

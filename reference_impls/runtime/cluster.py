@@ -3,8 +3,6 @@
 It adapts the simulator to the `World` that faults act on and the `Stage` that workloads use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any

@@ -10,8 +10,6 @@ been passed, the less likely it is to be chosen. The number of crashes then grow
 logarithm of a run's length.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import pairwise

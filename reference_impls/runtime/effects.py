@@ -24,8 +24,6 @@ A process that emits Persist, Note() and Send in this order therefore responds o
 promises is both stable and recorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, NamedTuple, Protocol
 

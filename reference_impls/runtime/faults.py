@@ -13,8 +13,6 @@ The number of faults does not grow with the length of a run; the pauses between 
 Raft server applies its log from the start, which would dominate a long run with many restarts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial

@@ -5,8 +5,6 @@ one has none. In a partially synchronous one (Dwork, Lynch & Stockmeyer 1988), a
 an unknown global stabilization time, GST.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from random import Random
 

@@ -1,7 +1,5 @@
 """A protocol's design and the plan for one run of it. Every runtime starts from these."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from random import Random

@@ -1,7 +1,5 @@
 """The interface between a protocol and its runtime, which is the simulator or a real machine."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol

@@ -3,8 +3,6 @@
 The clocks belong to the recorder and not to the process, so a crash does not reset them.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Turns a protocol's design into what tracekit offers: a description, and a function to run it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ A file is TOML with one table per fault, as in `SCHEDULE`. Without `for`, a faul
 clients are done. A fault's `needs` lists its other keys.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass

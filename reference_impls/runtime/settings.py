@@ -1,7 +1,5 @@
 """Validates a simulation, and builds the command that reproduces it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 
 from reference_impls.runtime.network import NETWORKS

@@ -1,7 +1,5 @@
 """A deterministic discrete-event simulator of processes and their network, clocks and crashes."""
 
-from __future__ import annotations
-
 import gc
 import json
 import math

@@ -4,8 +4,6 @@ Both the simulator and the TCP runtime implement them, so the same fault schedul
 in either.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any, Protocol

@@ -6,8 +6,6 @@ This is the textbook example for snapshots, because the total shows whether a re
 is possible.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from random import Random

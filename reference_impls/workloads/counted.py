@@ -3,8 +3,6 @@
 The run ends by itself after the last operation.
 """
 
-from __future__ import annotations
-
 from reference_impls.runtime.network import SECOND
 from reference_impls.runtime.world import Stage, WithoutClients
 from tracekit.protocols import Simulation

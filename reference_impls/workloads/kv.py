@@ -7,8 +7,6 @@ process then ends too, and a new one takes over (c1, c1.2, c1.3, ...), so that e
 sequential.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from random import Random

@@ -7,8 +7,6 @@ serial number and result. A repeated request gets the stored result and is not e
 client has one request outstanding at a time.
 """
 
-from __future__ import annotations
-
 import json
 from hashlib import blake2b
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The workload of a replicated key-value store, from the first request to a quiet end."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial

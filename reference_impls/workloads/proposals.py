@@ -7,8 +7,6 @@ times out leaves its operation open (info). Its process ends, and a new one cont
 instance.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """Transactions over numbered rows, in the shapes that tell isolation levels apart."""
 
-from __future__ import annotations
-
 import json
 from random import Random
 from typing import Any

@@ -3,8 +3,6 @@
 There is also a base class for messages without fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, ClassVar

@@ -3,8 +3,6 @@
 That is their clients, final reads at all servers, and every fault except disk loss.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from reference_impls.runtime.faults import FAULTS

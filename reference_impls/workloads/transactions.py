@@ -3,8 +3,6 @@
 Each runs one at a time, and may ask any node to coordinate it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -3,8 +3,6 @@
 `SAMPLES` lists them in the order of the manifest.
 """
 
-from __future__ import annotations
-
 from .commit import HEALTHY_COMMITMENTS, commitments
 from .consensus import CONSENSUS, GENERALS, MULTI_PAXOS, PAXOS, PBFT, paxos, pbft
 from .dht import HASH_TABLES

@@ -1,7 +1,5 @@
 """Paxos, PBFT, the Byzantine generals and Ben-Or."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Distributed hash tables."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

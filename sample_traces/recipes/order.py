@@ -1,7 +1,5 @@
 """Clocks and channels."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

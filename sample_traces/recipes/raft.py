@@ -1,7 +1,5 @@
 """Raft and Zab."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any

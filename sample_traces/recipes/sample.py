@@ -2,8 +2,6 @@
 events.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Sequence
 from contextlib import chdir

@@ -1,7 +1,5 @@
 """Chandy-Lamport and Lai-Yang snapshots."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any

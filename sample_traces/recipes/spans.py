@@ -1,7 +1,5 @@
 """Requests that pass through several services, recorded as spans."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from tempfile import TemporaryDirectory

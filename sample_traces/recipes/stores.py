@@ -1,7 +1,5 @@
 """What the clients of a store saw: histories, sessions and transactions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Broadcasts, watches and partitioned logs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Which checks count, what their verdicts add up to, and that UNKNOWN is never a pass."""
 
-from __future__ import annotations
-
 import json
 from importlib.resources import files
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Models, monitors and clients are loaded alike."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

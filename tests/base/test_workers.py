@@ -3,8 +3,6 @@
 Each test has a process of its own, since pytest's may have threads.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

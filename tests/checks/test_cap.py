@@ -2,8 +2,6 @@
 matter of chance.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -2,8 +2,6 @@
 where two runs part.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

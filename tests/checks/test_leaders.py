@@ -1,7 +1,5 @@
 """Who led when: reigns, periods without a leader, and why elections failed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """theory.system-model on recordings that say who failed, and on runs of the simulator."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.examples import recording

@@ -1,7 +1,5 @@
 """timing.synchrony against its definition, message by message."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """The command line as a fixture."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The command line: exit codes, where output goes, and what every mistake is answered with."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Completion in a shell: names of checks, models, formats, protocols, and files."""
 
-from __future__ import annotations
-
 import pytest
 from click.shell_completion import ShellComplete
 

@@ -1,7 +1,5 @@
 """tracekit convert: joining, target formats, and what every mistake is answered with."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

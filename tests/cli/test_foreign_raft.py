@@ -1,7 +1,5 @@
 """Raft's events as another language writes them: logs by hand, from the manual alone."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

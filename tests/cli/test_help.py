@@ -1,7 +1,5 @@
 """Long lists of options have headings, and ``-h`` fits on one screen."""
 
-from __future__ import annotations
-
 import shlex
 
 import click

@@ -2,8 +2,6 @@
 else is decided.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

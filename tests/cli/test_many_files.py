@@ -1,7 +1,5 @@
 """Many small files are shared among workers, and the output is that of checking them in turn."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """No recorded value becomes a command to a CI host, and output for programs keeps its values."""
 
-from __future__ import annotations
-
 import ast
 import csv
 import json

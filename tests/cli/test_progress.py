@@ -1,7 +1,5 @@
 """Progress in a log names the work that is going on, and estimates its end from that work alone."""
 
-from __future__ import annotations
-
 import itertools
 import random
 import re

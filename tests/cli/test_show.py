@@ -1,7 +1,5 @@
 """tracekit show: the whole, one event's surroundings, a possible state, the page."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from queue import Queue
 from urllib.request import ProxyHandler, build_opener

@@ -1,7 +1,5 @@
 """tracekit simulate: one run, many runs, and arguments that make none."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -2,8 +2,6 @@
 are called.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import os

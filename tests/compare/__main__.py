@@ -6,8 +6,6 @@ tests/cases, or [[file]] tables with a `path`.
 The exit code is 1 if anything differs, and 2 if the comparison itself fails.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -1,7 +1,5 @@
 """Collects the analyses on which two commits are compared. Both get this checkout's files."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """The worked examples of mappings: each has a log, perhaps a mapping, and the expected events."""
 
-from __future__ import annotations
-
 import re
 
 from tests.support.manual import ROOT

@@ -1,7 +1,5 @@
 """docs/start/isolation.md says what happens."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every check has a page, and the example on it shows what the check finds."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The service in the guide to instrumenting a program."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -4,8 +4,6 @@ The programs in `clients` plant their timeouts and their bug after the concurren
 finished, so no verdict depends on scheduling.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Exports for other tools keep order and verdicts, whatever text a trace contains."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

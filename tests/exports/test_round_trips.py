@@ -1,7 +1,5 @@
 """What is written is read again: all of it where the format holds all, and the rest is named."""
 
-from __future__ import annotations
-
 import json
 import math
 from dataclasses import replace

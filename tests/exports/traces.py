@@ -1,7 +1,5 @@
 """Strategies: traces that use everything that a column can hold."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import strategies as st

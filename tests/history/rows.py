@@ -1,7 +1,5 @@
 """Short ways to build a trace of operations."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.trace.builder import TraceBuilder

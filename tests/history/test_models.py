@@ -1,7 +1,5 @@
 """Models: parsing, choosing, and what operations become."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

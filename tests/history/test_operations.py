@@ -1,7 +1,5 @@
 """Operations from invoke / ok / fail / info rows: joins, real time, and what does not fit."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

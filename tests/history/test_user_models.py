@@ -1,7 +1,5 @@
 """Models of one's own, from a file: what works, and how each mistake is told."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -5,8 +5,6 @@ python -m tests.inputs.forms [--log jepsen-edn] [--form compose]
 It fails if any form changes a verdict.
 """
 
-from __future__ import annotations
-
 import argparse
 import bz2
 import gzip

@@ -1,7 +1,5 @@
 """Small logs with a known verdict, and the command line in this process."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

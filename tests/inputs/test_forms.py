@@ -3,8 +3,6 @@
 `python -m tests.inputs.forms` tries every combination.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Times that are easily put on the wrong axis."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

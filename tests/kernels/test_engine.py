@@ -2,8 +2,6 @@
 run.
 """
 
-from __future__ import annotations
-
 import itertools
 import logging
 import os

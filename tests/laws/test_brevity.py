@@ -1,7 +1,5 @@
 """The terminal says each thing once, and whatever it leaves out is shown with ``-v``."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -2,8 +2,6 @@
 line feed lost.
 """
 
-from __future__ import annotations
-
 import gzip
 import shutil
 from pathlib import Path

@@ -2,8 +2,6 @@
 missing one.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from fnmatch import fnmatchcase

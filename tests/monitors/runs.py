@@ -1,7 +1,5 @@
 """Running monitors and commands in this process."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A verdict rests neither on processes that nothing links, nor on a misspelled name."""
 
-from __future__ import annotations
-
 from itertools import combinations, islice
 
 import pytest

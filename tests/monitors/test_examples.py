@@ -1,7 +1,5 @@
 """The specifications of the docs accept the reference protocols and reject their mutants."""
 
-from __future__ import annotations
-
 import runpy
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Monitors on described logs: the keys that they read, and the lines that findings quote."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

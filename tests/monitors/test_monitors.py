@@ -2,8 +2,6 @@
 mistakes.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from itertools import count

@@ -1,7 +1,5 @@
 """The search against its definition, on random automata and random runs."""
 
-from __future__ import annotations
-
 from itertools import permutations, product
 from math import inf
 from random import Random

@@ -1,7 +1,5 @@
 """The example package, and broken ones, found through the metadata that an installer leaves."""
 
-from __future__ import annotations
-
 import sys
 import tomllib
 from pathlib import Path

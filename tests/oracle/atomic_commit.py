@@ -5,8 +5,6 @@ Rows are dictionaries in an order in which they happened. Each function returns 
 pairs of transaction and process, that break the rule. Everything is expected to be recorded.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 Row = dict[str, Any]

@@ -4,8 +4,6 @@ A run is a list of rows in which each process's events stand in program order. E
 expected to be recorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import combinations
 from typing import Any

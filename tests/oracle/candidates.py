@@ -1,7 +1,5 @@
 """From Lamport timestamps alone: the sends that a receive can belong to, one by one."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

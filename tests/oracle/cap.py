@@ -5,8 +5,6 @@ Times are `true_time_ns`; clients read and write single keys, no value is writte
 write fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import median

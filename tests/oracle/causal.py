@@ -17,8 +17,6 @@ PRAM              as CM with causality = program order: for each session, all wr
                   linear extension of program order (Lipton & Sandberg 1988).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache

@@ -2,8 +2,6 @@
 events at most.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 

@@ -17,8 +17,6 @@ write-order    an order of all writes for the session guarantees that it names.
 reads_from     where values were written twice, the write (None: the initial value) that each such read is said to see.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 

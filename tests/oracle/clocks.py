@@ -1,7 +1,5 @@
 """Logical clocks by their definitions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Cuts by their definition: all of them, each tried."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import product
 from typing import Any

@@ -5,8 +5,6 @@ A run is a list of rows in the order in which they happened. Everything is expec
 the positions are small numbers, and the run was left alone at its end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Convergence by its definitions, event by event. Shares nothing with the checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations
 from typing import Any

@@ -5,8 +5,6 @@ Rows are in an order in which they happened. Every process records one state for
 one for each of its incoming channels.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 Row = dict[str, Any]

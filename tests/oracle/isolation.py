@@ -5,8 +5,6 @@ Strong levels: Crooks et al. 2017; Cerone et al. 2015. Weak levels: the axioms o
 2019, Figure 2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import permutations, product

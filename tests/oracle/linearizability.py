@@ -7,8 +7,6 @@ operations, the other open ones left out, so that the result is equivalent to a 
 history that keeps the order of operations of which one ended before the other began.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any

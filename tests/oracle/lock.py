@@ -5,8 +5,6 @@ Events are rows with `process`, `seq`, `name`, and lock, holder and token as `lo
 of one lock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from typing import Any

@@ -5,8 +5,6 @@ Every object is a function ``after(state, f, argument, answers) -> list of state
 where nobody knows the answer, else a list with the one answer. States are plain tuples.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

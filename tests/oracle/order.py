@@ -1,7 +1,5 @@
 """Happens-before by its definition: the transitive closure of program order and messages."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import product
 from typing import Any

@@ -4,8 +4,6 @@
 A run is a list of rows in the order in which they happened. Everything is expected to be recorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import combinations, pairwise
 from typing import Any

@@ -6,8 +6,6 @@ function returns what breaks its rule; an empty set says that it holds. Everythi
 recorded.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from itertools import combinations

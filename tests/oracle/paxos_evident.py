@@ -5,8 +5,6 @@ must find: of processes that record their start, go on after the event, and show
 sort in question.
 """
 
-from __future__ import annotations
-
 from copy import copy
 from functools import cache
 from itertools import combinations

@@ -5,8 +5,6 @@ Byzantine: a quorum is three. Everything is expected to be recorded. Each functi
 breaks its rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 from typing import Any

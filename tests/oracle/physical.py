@@ -1,7 +1,5 @@
 """What messages tell of two linear clocks, by elimination: no hulls, every pair of points."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 Point = tuple[int, int]

@@ -1,7 +1,5 @@
 """Possibly and definitely by their definitions: all consistent cuts, all ways through them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

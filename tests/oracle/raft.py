@@ -5,8 +5,6 @@ Each function returns what breaks the property; an empty set says that it holds.
 expected to be recorded.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable
 from itertools import pairwise, product

@@ -1,7 +1,5 @@
 """Requests by definition: walked back a tick at a time, and call by call."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 

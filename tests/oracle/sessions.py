@@ -15,8 +15,6 @@ WritesFollowReads w vis r and r so w'  =>  w ar w'
 `info` writes may be left out, and session order leads into them only (see `tests.oracle.causal`).
 """
 
-from __future__ import annotations
-
 from itertools import chain, combinations, permutations, product
 
 from tests.oracle.causal import Op, Program, variants

@@ -6,8 +6,6 @@ function returns what breaks its rule. Everything is expected to be recorded, bu
 begins with.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import combinations, pairwise
 from typing import Any

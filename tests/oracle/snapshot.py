@@ -9,8 +9,6 @@ whether the recording proves it. An event that is not recorded did not happen on
 records others of the sort.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import permutations
 from typing import Any

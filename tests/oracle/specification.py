@@ -2,8 +2,6 @@
 lead to.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from itertools import permutations
 

@@ -7,8 +7,6 @@ before it began, gives every read the value of one of the last k writes before i
 counts as a write before all). One key.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

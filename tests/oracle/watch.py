@@ -1,7 +1,5 @@
 """The guarantees of a watch by brute force."""
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A disk is the zxid of its newest snapshot, and its log as pairs of zxid and content.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise, product
 
 Disk = tuple[int, list[tuple[int, int]]]

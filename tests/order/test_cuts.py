@@ -1,7 +1,5 @@
 """Cuts against all cuts of small executions."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

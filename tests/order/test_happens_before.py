@@ -1,7 +1,5 @@
 """Happens-before against its definition."""
 
-from __future__ import annotations
-
 import warnings
 from itertools import combinations, pairwise, product
 from typing import Any

@@ -1,7 +1,5 @@
 """possibly and definitely against all cuts and all observations of small executions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from operator import eq, ge, gt, le, lt, ne
 from typing import Any

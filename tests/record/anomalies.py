@@ -2,8 +2,6 @@
 ``python -m tests.record.anomalies``.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

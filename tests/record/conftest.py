@@ -1,7 +1,5 @@
 """No test of recording may leave a server or its data behind."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Servers that only tests start. They run on loopback, with their files in a temporary folder."""
 
-from __future__ import annotations
-
 import os
 
 from tests.record.support import daemon

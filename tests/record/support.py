@@ -1,7 +1,5 @@
 """The command line in this process, and servers that may not be installed."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

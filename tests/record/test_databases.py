@@ -1,7 +1,5 @@
 """Real databases. Wherever a test expects an anomaly or an error, one thread forces it."""
 
-from __future__ import annotations
-
 import re
 import sqlite3
 from contextlib import closing

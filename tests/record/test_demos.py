@@ -1,7 +1,5 @@
 """Each demo gives the expected verdicts, and prints all that the page quotes."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

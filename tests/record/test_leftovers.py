@@ -1,7 +1,5 @@
 """A recording leaves other people's servers as it found them, also after Ctrl-C or an error."""
 
-from __future__ import annotations
-
 import secrets
 import signal
 import sqlite3

@@ -2,8 +2,6 @@
 docs/guides/spans.md.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

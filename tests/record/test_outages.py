@@ -1,7 +1,5 @@
 """The script that compares the outages in real servers' logs with what their clients saw."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 Real libraries retry and follow redirects silently.
 """
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Real servers: every workload works on each system, and faults have their effect."""
 
-from __future__ import annotations
-
 import socket
 import sys
 import time

@@ -3,8 +3,6 @@
 A broken one is.
 """
 
-from __future__ import annotations
-
 import random
 from functools import partial
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """The first finding of a mutant's run must blame the rule that the mutant breaks."""
 
-from __future__ import annotations
-
 from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result

@@ -1,7 +1,5 @@
 """A node's program that fails: ``on_timer`` or ``on_message``, as its argument says."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ A simulated trace stands in the order of true time, so a rule can be asked of th
 each row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Faults by name, at random, and from a file; what a run bore beyond its promises is told."""
 
-from __future__ import annotations
-
 import itertools
 from dataclasses import replace
 from pathlib import Path

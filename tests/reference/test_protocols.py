@@ -1,7 +1,5 @@
 """What holds of every protocol that can be simulated, whatever it does."""
 
-from __future__ import annotations
-
 import tomllib
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Whole runs of Raft: correct ones keep every rule, and every mutant breaks its own."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Settings that cannot be run are refused in words; same seed, same trace."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The runtime by itself, with processes of a few lines."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from itertools import pairwise
 from random import Random

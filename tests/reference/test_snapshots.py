@@ -2,8 +2,6 @@
 by its check.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from reference_impls.protocols.chandy_lamport.node import ChandyLamportNode, Marker

@@ -2,8 +2,6 @@
 that fall below.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from random import Random

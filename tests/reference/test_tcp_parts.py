@@ -2,8 +2,6 @@
 proxy, the leash.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -3,8 +3,6 @@
 tests/test_cases.py opens the files that the releases stored.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import json

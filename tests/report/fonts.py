@@ -3,8 +3,6 @@
 DejaVu Sans is the widest font that the page commonly gets, so it is the only one.
 """
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Writes small logs, and the report on them."""
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The report of a small shop's logs, in which one order is charged twice."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from click.testing import CliRunner

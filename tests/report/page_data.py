@@ -1,7 +1,5 @@
 """The schema of the page's data, and random executions to build that data from."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

@@ -1,7 +1,5 @@
 """Runs and results made by hand for the tests of the reports."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import tracekit

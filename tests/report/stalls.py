@@ -1,7 +1,5 @@
 """A small log in which commits stop, and its description."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 LINES = (

@@ -2,8 +2,6 @@
 labels over bars.
 """
 
-from __future__ import annotations
-
 import base64
 import gzip
 import re

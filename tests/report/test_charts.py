@@ -1,7 +1,5 @@
 """Charts against plain counting, and in a browser: what they show, and where a click leads."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 from typing import Any

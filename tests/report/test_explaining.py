@@ -1,7 +1,5 @@
 """What a page explains: causes, consequences, doubts, leaders, and why an operation is allowed."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Callable

@@ -2,8 +2,6 @@
 behind them.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

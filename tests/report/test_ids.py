@@ -1,7 +1,5 @@
 """The groups of ids, and the picture of one id."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

@@ -2,8 +2,6 @@
 stays private.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The pane with the original lines, in a browser."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from threading import Thread

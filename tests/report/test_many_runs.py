@@ -1,7 +1,5 @@
 """The report of several runs: its groups, the ways between them, and what it leaves out."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -2,8 +2,6 @@
 recorded value.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

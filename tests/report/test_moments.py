@@ -1,7 +1,5 @@
 """What the checks hand over for the families' own pictures."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The shortcuts of a report: the cache, charts without Plotly, and lists by column."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

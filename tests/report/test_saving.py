@@ -1,7 +1,5 @@
 """The frame around every picture: saving it, printing it, and scrolling it on a phone."""
 
-from __future__ import annotations
-
 import re
 import struct
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """A run that is too large for one page: a file says what it lacks, a server hands it out."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The report of a stuck run opens where progress stopped."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The result as text: it fits the terminal, however wide that is."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The picture of a cycle of transactions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """An UNKNOWN run opens on the reason and the next step."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

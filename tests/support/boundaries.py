@@ -23,8 +23,6 @@ Options:
     --skew 5ms, --settle 1s, --budget 1s, --never EXPR, --inevitable EXPR, --monitor FILE.py    as on the command line
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The cases that the manifests list, each with its folder."""
 
-from __future__ import annotations
-
 import tomllib
 from pathlib import Path
 

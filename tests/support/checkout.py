@@ -1,7 +1,5 @@
 """Fails the session if a test has created, changed or removed a file in the checkout."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

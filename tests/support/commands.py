@@ -1,7 +1,5 @@
 """Runs the command line in this process, which saves a second of start-up for each command."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

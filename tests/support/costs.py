@@ -4,8 +4,6 @@ A test's time includes all its cases, its fixtures and the processes that it wai
 to be read: no test fails for being slow.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Generator

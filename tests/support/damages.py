@@ -3,8 +3,6 @@
 The lines that show a planted bug are always spared.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from random import Random

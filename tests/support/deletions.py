@@ -4,8 +4,6 @@ A recorder leaves out sorts of events, process by process: some (process, name),
 kind). What is left is numbered anew, as if it had been recorded so.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

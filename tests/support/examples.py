@@ -10,8 +10,6 @@ text and its finding.
 difference.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

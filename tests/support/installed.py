@@ -5,8 +5,6 @@ environment, and checks both. It takes a few minutes. The test suite also instal
 but borrows the dependencies.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import os

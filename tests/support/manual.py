@@ -18,8 +18,6 @@ A command must exit with the code in its comment, as in ``# exit 1``. Without a 
 with 0, or, if its output is shown, with any verdict's code.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -3,8 +3,6 @@
 Each sample is analyzed only once in a process.
 """
 
-from __future__ import annotations
-
 import tomllib
 from functools import cache
 from pathlib import Path

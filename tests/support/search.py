@@ -8,8 +8,6 @@ Takes pytest's arguments as well. What is found is printed as small as it gets, 
 example of its test.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

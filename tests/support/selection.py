@@ -14,8 +14,6 @@ The quick run always has the same cases. The slow run draws its share of a sweep
 the seed, so that every case gets its turn. TRACEKIT_SWEEP_SEED replaces that seed.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

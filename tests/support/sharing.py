@@ -1,7 +1,5 @@
 """Lets the tests of one run share costly results, even if different workers run them."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Finds out which modules a piece of code imports in a fresh process."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

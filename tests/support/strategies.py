@@ -1,7 +1,5 @@
 """Hypothesis strategies: small executions, correct ones and arbitrary ones."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

@@ -5,8 +5,6 @@ python -m tests.support.versions lowest FOLDER [ARGUMENTS OF PYTEST]
 The environment has the Python that runs this script.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -2,8 +2,6 @@
 docs/guides/pytest.md.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

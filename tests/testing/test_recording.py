@@ -2,8 +2,6 @@
 never guessing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import multiprocessing
 import os

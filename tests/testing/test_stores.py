@@ -1,7 +1,5 @@
 """Clients of Redis and memcached, imitated with their signatures and return values."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """What recorders wrote, as one trace."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit.inputs.read.formats.native.recording import read

@@ -1,7 +1,5 @@
 """TraceBuilder: values that no column can hold are refused in the project's own words."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The native file: what is written is read again, and every malformed file gets a clear answer."""
 
-from __future__ import annotations
-
 import json
 import random
 from pathlib import Path

@@ -9,8 +9,6 @@ An `Analyst` checks one run. A `Batch` adds what matters only among several:
 - A line template that matches nothing is an error, unless some run is worth reporting anyway.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, field, replace

@@ -1,7 +1,5 @@
 """Reads and validates ``tracekit.toml``, or ``[tool.tracekit]`` in ``pyproject.toml``."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -3,8 +3,6 @@
 That is which checks apply, which of them decide, and which must examine something.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """What is said about a run that may have stopped making progress."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, asdict, replace
 from enum import StrEnum

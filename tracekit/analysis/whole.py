@@ -1,7 +1,5 @@
 """Runs the checks that a request calls for, weighs their verdicts, and collects the result."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set

@@ -3,8 +3,6 @@
 The reports are imported on first use, because most results are only asserted.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """`tracekit.show`: the report in a notebook."""
 
-from __future__ import annotations
-
 from typing import Unpack
 
 from tracekit.api import Settings, result_of

@@ -1,7 +1,5 @@
 """`tracekit.shrink`: the command of that name, for Python."""
 
-from __future__ import annotations
-
 from typing import Unpack
 
 from tracekit import api

@@ -1,7 +1,5 @@
 """`tracekit.simulate`: the command of that name, for Python."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Sequence

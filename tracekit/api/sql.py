@@ -1,7 +1,5 @@
 """`tracekit.sql`: the command of that name, for Python."""
 
-from __future__ import annotations
-
 import os
 from contextlib import AbstractContextManager
 from typing import Unpack

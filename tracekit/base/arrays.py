@@ -4,8 +4,6 @@ NumPy has these set functions too, but since version 2.3 it finds distinct value
 For a million different values that takes about a second, some fifty times as long as sorting them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -5,8 +5,6 @@ Methods such as ``array.take`` and ``array.cast`` import it too. It re-exports t
 private module, which is used as long as it exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import accumulate
 from typing import Any

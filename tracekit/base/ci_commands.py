@@ -6,8 +6,6 @@ Each escapes the last character of a command's marker. In data, it does so in a 
 format's parser undoes.
 """
 
-from __future__ import annotations
-
 import json
 import re
 lazy import tomllib

@@ -1,7 +1,5 @@
 """Opening, locking and appending to files in the ways that differ between Unix and Windows."""
 
-from __future__ import annotations
-
 import io
 import os
 import sys

@@ -1,7 +1,5 @@
 """Converts between whole columns of event names, such as ``n1:40``, and their rows."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 

@@ -5,8 +5,6 @@ twentieth digit. So readers keep the spelling of a recorded value, and `tracekit
 decides later which spellings are one value.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Callable

@@ -4,8 +4,6 @@ As in a shell, ``**`` matches any number of folders, and a wildcard does not mat
 starts a hidden name.
 """
 
-from __future__ import annotations
-
 import fnmatch
 import os
 import re

@@ -6,8 +6,6 @@ instead; `dataclasses.field`, `fields`, `replace` and `KW_ONLY` work as ever. Cl
 construct are a `public_value`.
 """
 
-from __future__ import annotations
-
 from dataclasses import MISSING, FrozenInstanceError, dataclass, field, fields
 from typing import Any, dataclass_transform
 

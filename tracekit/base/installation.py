@@ -4,8 +4,6 @@ These functions are sent to Dask workers as code, and a worker may have any trac
 must therefore use only the standard library.
 """
 
-from __future__ import annotations
-
 import hashlib
 import importlib
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Spells Python's ``lines=`` as values of ``--line``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from tracekit.errors import TracekitError

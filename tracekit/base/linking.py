@@ -1,7 +1,5 @@
 """Connected components among a few names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 

@@ -4,8 +4,6 @@ A website can make its visitor's browser send requests to 127.0.0.1. The Origin 
 the website. If the website points its own name at 127.0.0.1 (DNS rebinding), the Host header does.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from http import HTTPStatus

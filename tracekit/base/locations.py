@@ -5,8 +5,6 @@ apart. The last colon is the separator, because a process may be called ``10.0.0
 file ``C:/logs/n1.log``.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 MAX_DIGITS = 19

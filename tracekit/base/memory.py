@@ -1,7 +1,5 @@
 """The available memory, so that a large run is cut or refused before it brings the machine down."""
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

@@ -1,7 +1,5 @@
 """The limit on how deeply input may nest, so that no later step runs out of stack."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

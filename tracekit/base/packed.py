@@ -7,8 +7,6 @@ a trace's memory.
 loop. `Column.at` reads one cell without expanding anything.
 """
 
-from __future__ import annotations
-
 import weakref
 from bisect import bisect_right
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Loads what installed packages offer through entry points, and reports their failures."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Container, Iterator, Mapping

@@ -3,8 +3,6 @@
 It needs Unix.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import shutil

@@ -6,8 +6,6 @@ A subclass decides what a delivery is. ``simulate`` forwards whole messages, whi
 duplicate. ``record`` forwards the bytes of unknown protocols, which it can only delay.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import closing, suppress

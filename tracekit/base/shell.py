@@ -1,7 +1,5 @@
 """Builds the commands that tracekit suggests, keeping each name from a log or a path one word."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Finds the folders that ship with tracekit: the manual and the sample traces."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 PACKAGE = Path(__file__).parents[1]

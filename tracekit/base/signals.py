@@ -1,7 +1,5 @@
 """Handles signals for the duration of a block."""
 
-from __future__ import annotations
-
 import signal
 import threading
 from collections.abc import Callable, Iterable, Iterator

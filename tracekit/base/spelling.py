@@ -1,7 +1,5 @@
 """Splits names into words, and tells whether one is probably a misspelling of another."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from functools import lru_cache

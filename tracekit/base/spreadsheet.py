@@ -4,8 +4,6 @@ An apostrophe makes a spreadsheet treat a cell as text. Text that already has ap
 one more, so `unescape` restores every cell exactly.
 """
 
-from __future__ import annotations
-
 import pyarrow as pa
 import pyarrow.compute as pc
 

@@ -7,8 +7,6 @@ the plain words of the usual output, so nothing else needs to know either wordin
               plain="the 3 recorded servers are the whole cluster")
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from enum import StrEnum
 from typing import Any, Self

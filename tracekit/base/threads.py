@@ -1,7 +1,5 @@
 """Threads for work that releases the GIL, as Arrow and compiled kernels do."""
 
-from __future__ import annotations
-
 import mmap
 import os
 import threading

@@ -3,8 +3,6 @@
 The file holds a model, monitors, or a client. No other code of the user's runs, here or in a child.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator, Mapping

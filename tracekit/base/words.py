@@ -1,7 +1,5 @@
 """Phrases that messages share (lists, plurals, times), and escaping for text from traces."""
 
-from __future__ import annotations
-
 import json
 import operator
 import re

@@ -7,8 +7,6 @@ cannot be pickled or the worker died, this process runs the task itself. So resu
 those of a plain loop.
 """
 
-from __future__ import annotations
-
 import gc
 import io
 import os

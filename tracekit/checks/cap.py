@@ -4,8 +4,6 @@ Gilbert & Lynch 2002: an available service responds to every request that a work
 a consistent one is linearizable, and under a partition no service is both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any

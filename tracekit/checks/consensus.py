@@ -4,8 +4,6 @@ Fischer, Lynch & Paterson 1985 show that with unbounded delays, a deterministic 
 tolerates a crash may never terminate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any

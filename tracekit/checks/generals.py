@@ -1,7 +1,5 @@
 """Byzantine generals: interactive consistency, IC1 and IC2 of Lamport, Shostak & Pease 1982."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any

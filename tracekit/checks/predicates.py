@@ -1,7 +1,5 @@
 """Checks the user's global predicates, given as ``--never EXPR`` and ``--inevitable EXPR``."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The timing models follow Dwork, Lynch & Stockmeyer 1988, and the kinds of failur
 1994, section 2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 Dwork, Lynch & Stockmeyer 1988, "Consensus in the presence of partial synchrony".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Any

@@ -7,8 +7,6 @@ false alarms: a zxid restarts in every epoch, and a server that receives a snaps
 abandoned proposals.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property, partial
 from typing import Any

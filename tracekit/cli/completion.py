@@ -1,7 +1,5 @@
 """Shell completion through click. Names are looked up only when the user presses Tab."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 import click

@@ -1,7 +1,5 @@
 """tracekit diff"""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

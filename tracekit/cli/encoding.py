@@ -1,7 +1,5 @@
 """Output in any encoding: text for people is approximated, and output for programs is UTF-8."""
 
-from __future__ import annotations
-
 import codecs
 import io
 import sys

@@ -1,7 +1,5 @@
 """tracekit explain"""
 
-from __future__ import annotations
-
 import re
 import sys
 import textwrap

@@ -1,7 +1,5 @@
 """tracekit analyze --follow: opens the logs and the state, handles signals, and prints findings."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Help for commands with many options: ``--help`` groups them, and ``-h`` fits on one screen."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 Each command is a module of this package, and is imported only when it is used.
 """
 
-from __future__ import annotations
-
 import errno
 import importlib
 import io

@@ -1,7 +1,5 @@
 """What `tracekit analyze` shows of many runs: their groups, and one run of each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

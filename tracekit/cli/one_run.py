@@ -1,7 +1,5 @@
 """The options of `analyze` that change a verdict, for commands that judge exactly one run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 

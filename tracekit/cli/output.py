@@ -3,8 +3,6 @@
 tests/cli/test_output.py checks that nothing else prints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 

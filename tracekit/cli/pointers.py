@@ -3,8 +3,6 @@
 It is asked only after a command has failed, so it cannot change one that works.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pathlib import PurePath

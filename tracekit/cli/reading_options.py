@@ -1,7 +1,5 @@
 """``--from`` and ``--line``, which every command that reads logs has."""
 
-from __future__ import annotations
-
 import click
 
 from tracekit.cli.completion import formats, offer

@@ -1,7 +1,5 @@
 """tracekit show"""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

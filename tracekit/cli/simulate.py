@@ -1,7 +1,5 @@
 """tracekit simulate: a command for each protocol, with the options that the protocol takes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

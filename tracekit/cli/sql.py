@@ -1,7 +1,5 @@
 """tracekit sql"""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

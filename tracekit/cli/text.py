@@ -1,7 +1,5 @@
 """What commands share: colors, progress on a terminal, and reading one run."""
 
-from __future__ import annotations
-
 import math
 import os
 import shutil

@@ -4,8 +4,6 @@ A draft may give up on one server's log and make separate runs of the others. Wh
 logs still wants one summary.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from pathlib import Path

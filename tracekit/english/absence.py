@@ -1,7 +1,5 @@
 """What programs print in place of a name or a value if there is none, as in ``votedFor=-1``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

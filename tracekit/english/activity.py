@@ -1,7 +1,5 @@
 """What a process says that it is doing, in a line that gave no event."""
 
-from __future__ import annotations
-
 # Starting and stopping
 
 STARTS = (

@@ -1,7 +1,5 @@
 """What a call does, judging by its name."""
 
-from __future__ import annotations
-
 import re
 
 WRITES = "w|write|put|update|set|setnx|getset|replace|cas|append|add|broadcast|enq|enqueue|send|publish|push|insert"

@@ -1,7 +1,5 @@
 """The small words that negate a statement, add a detail to it, or mark it as prose."""
 
-from __future__ import annotations
-
 import re
 
 NEGATION = r"(?i:\bnot|\bnever|\bcannot|n't|\bwill be|\bto be|\bto get)(?: (?:be|been|yet))* "

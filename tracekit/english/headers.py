@@ -8,8 +8,6 @@ A line that is too long loses its header from the left, and no more of it than i
 next to the message tend to say the most.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

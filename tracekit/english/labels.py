@@ -1,7 +1,5 @@
 """What a value, a file or a message is, judging by its name or by the word before it."""
 
-from __future__ import annotations
-
 import re
 
 # Processes and their files

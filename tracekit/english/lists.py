@@ -1,7 +1,5 @@
 """The words of ``words.toml``, from which tracekit guesses what a log's lines mean."""
 
-from __future__ import annotations
-
 import tomllib
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A call succeeded (ok), certainly had no effect (fail), or may have had one (info
 info: a write that "failed" may have timed out after it took effect.
 """
 
-from __future__ import annotations
-
 import re
 from enum import StrEnum
 from functools import cache

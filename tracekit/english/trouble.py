@@ -1,7 +1,5 @@
 """How logs spell trouble, in RE2 expressions, and how bad it sounds."""
 
-from __future__ import annotations
-
 import re
 from enum import IntEnum
 

@@ -1,7 +1,5 @@
 """Writes CSV with the schema's columns. Values that CSV cannot express are written as JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import replace

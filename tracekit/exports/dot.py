@@ -1,7 +1,5 @@
 """Writes the happens-before graph for Graphviz."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit.base.words import clean, shorten, wrapped

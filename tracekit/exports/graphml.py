@@ -1,7 +1,5 @@
 """Writes the happens-before graph as GraphML, for networkx, Gephi and yEd."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

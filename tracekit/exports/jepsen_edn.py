@@ -4,8 +4,6 @@ These tools treat line order as real time. They expect numbered processes that h
 operation at a time and never continue after an unknown outcome.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace

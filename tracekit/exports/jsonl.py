@@ -1,7 +1,5 @@
 """Writes JSON Lines as the Recorder does. They hold everything that a native file holds."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any, BinaryIO

@@ -1,7 +1,5 @@
 """Writes a window of a run as a Mermaid sequence diagram, for Markdown on GitHub and GitLab."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 In a run without spans, each event becomes a zero-length span.
 """
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 from typing import BinaryIO

@@ -1,7 +1,5 @@
 """Writes the native Parquet file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit.exports.export import Export

@@ -6,8 +6,6 @@ Arrows attach only to slices, so each event becomes a slice of one nanosecond. S
 can overlap arbitrarily, so they become asynchronous slices.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO

@@ -1,7 +1,5 @@
 """Writes each event with its vector clock, in the form that ShiViz reads by default."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import BinaryIO

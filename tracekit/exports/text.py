@@ -1,7 +1,5 @@
 """Formats columns as JSON in batches, without a Python loop over rows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, BinaryIO
 

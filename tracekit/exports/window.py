@@ -3,8 +3,6 @@
 That is a set of events in causal order, with their messages, labels and times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

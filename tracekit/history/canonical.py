@@ -3,8 +3,6 @@
 For example, ``1.10`` equals ``1.1``, and 1 equals 1.0.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import math

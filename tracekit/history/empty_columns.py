@@ -3,8 +3,6 @@
 An empty column records no more than a missing one.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """Builds a trace from a history that has one row per operation, with its start and end."""
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Callable, Collection, Mapping, Sequence
 from operator import itemgetter

@@ -1,7 +1,5 @@
 """The names that papers, SQL, Jepsen and Elle give to consistency models and isolation levels."""
 
-from __future__ import annotations
-
 import re
 
 USUAL_NAMES = {

@@ -8,8 +8,6 @@ Only the whole run can tell, since each client may have a log of its own. Checks
 JSON, so a spelling that must stay apart from the canonical one becomes a string.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Mapping

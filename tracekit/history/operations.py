@@ -1,7 +1,5 @@
 """Pairs the events invoke, ok, fail and info into the operations of a history."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import field
 from enum import IntEnum

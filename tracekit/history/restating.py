@@ -3,8 +3,6 @@
 The result is for `tracekit.checks.isolation`.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace

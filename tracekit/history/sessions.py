@@ -14,8 +14,6 @@ An open compare-and-set is such a write. Its read counts only if it happened, so
 apart from the sessions, as a *guard*.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int32, Int64, concat, isin, order_by, unique

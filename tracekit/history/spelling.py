@@ -1,7 +1,5 @@
 """Gives calls and values one spelling, as logs write ``GET`` and ``get``, or ``1.0`` and ``1``."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

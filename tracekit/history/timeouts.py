@@ -12,8 +12,6 @@ may be pipelining its calls or sharing its name among threads, and then every la
 belong to an earlier call.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which values a run writes and reads, for questions that come before its model is chosen."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

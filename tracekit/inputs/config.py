@@ -1,7 +1,5 @@
 """Settings for a project, and by path. `tracekit.analysis.config_file` reads them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field, replace

@@ -9,8 +9,6 @@ The choice never changes a result. If compiling or loading fails, kernels run in
 says why.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import threading

@@ -9,8 +9,6 @@ SciPy's maximum flow cannot be interrupted when the budget runs out, and takes o
 capacities.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64

@@ -4,8 +4,6 @@ A graph is given as `first` and `head`. The edges that leave node v are ``first[
 and `head` has their targets.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """Lays out intervals: overlapping ones on the fewest lanes, and nested ones inside each other."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.kernels.engine import kernel

@@ -1,7 +1,5 @@
 """Events as a monitor sees them: selected by patterns, with their fields as Python values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass

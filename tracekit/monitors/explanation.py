@@ -3,8 +3,6 @@
 That is a broken rule, or the longest explained prefix and the states after it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

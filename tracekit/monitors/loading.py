@@ -3,8 +3,6 @@
 They are named as ``file.py`` or ``file.py:NAME``, or given as the objects themselves.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 A name that resembles none in the run may simply not have happened.
 """
 
-from __future__ import annotations
-
 import dis
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence

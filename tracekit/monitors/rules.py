@@ -1,7 +1,5 @@
 """A user's safety rule: a function from events to their violations."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

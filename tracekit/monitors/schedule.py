@@ -3,8 +3,6 @@
 These orders respect happens-before and the events' time windows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from math import inf
 

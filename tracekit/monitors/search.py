@@ -6,8 +6,6 @@ action per event. Between two events it is breadth-first over hidden actions, so
 as it can. No configuration is visited twice (Lowe 2017).
 """
 
-from __future__ import annotations
-
 import inspect
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 See Lamport, Specifying Systems, 2002.
 """
 
-from __future__ import annotations
-
 import inspect
 from annotationlib import Format, get_annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -8,8 +8,6 @@
 hold. A rule is then run again with other results, to see which violations do not depend on them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 

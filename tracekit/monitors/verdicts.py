@@ -1,7 +1,5 @@
 """Turns a monitor into a check: runs the user's code, and allows for what the recording lacks."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

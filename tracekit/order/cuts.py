@@ -27,8 +27,6 @@ it and a smallest one above it.
 # Start with `Cut.consistent`. Events are identified by their row in the trace. In costs, p counts
 # processes, r receives and c checkpoints.
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The attributes of the nodes in the networkx graph of a run's events."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.base.words import clean

@@ -30,8 +30,6 @@ computed, since a trace with one process per request may have 100,000 processes.
 Start with `HappensBefore.of` and `precedes`. Events are identified by their *row* in the trace.
 """
 
-from __future__ import annotations
-
 import warnings
 from dataclasses import KW_ONLY, field, replace
 from functools import cached_property

@@ -10,8 +10,6 @@ A missing link can lead only to events that have an *unlinked* receive in their 
 timestamps grow along every chain of events, so they rule out one direction.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

@@ -11,8 +11,6 @@ For conjunctions of local conditions, both are decided without enumerating cuts 
 ...", 1996). The possible values of a total come from a minimum cut (`tracekit.order.global_states.totals`).
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping
 from dataclasses import replace

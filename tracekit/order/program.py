@@ -1,7 +1,5 @@
 """Program order: the order in which each process executed its events."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

@@ -3,8 +3,6 @@
 This covers their parents, calls between processes, and each process's work for a request.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from functools import cached_property
 

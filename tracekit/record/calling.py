@@ -1,7 +1,5 @@
 """Makes a client's calls, and turns their results and errors into outcomes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace

@@ -5,8 +5,6 @@ sessions stay in the recorder, so that one clock orders all operations. They sen
 a socket, and get its outcome back.
 """
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import sys

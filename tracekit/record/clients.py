@@ -10,8 +10,6 @@ wrapped: it may have followed a retry, a redirect or another request, and the ex
 show any of them.
 """
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Describes a system's servers, so that tracekit can start them on loopback and inject faults."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 import time

@@ -1,7 +1,5 @@
 """The history of a recording, and the sessions that write it."""
 
-from __future__ import annotations
-
 import secrets
 import threading
 import time

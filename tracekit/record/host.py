@@ -3,8 +3,6 @@
 All of it is given back.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import os
 import shutil

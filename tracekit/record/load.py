@@ -1,7 +1,5 @@
 """Runs a workload in the background, with one thread per client."""
 
-from __future__ import annotations
-
 import random
 import threading
 import time

@@ -6,8 +6,6 @@ A kill is recorded as an event of the nemesis, not as a crash of the server. The
 can then be joined with the history unchanged.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterator

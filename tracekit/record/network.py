@@ -7,8 +7,6 @@ A one-way partition holds back the bytes that travel in one direction, whoever h
 connection. The proxy still acknowledges them, so the other direction keeps flowing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -8,8 +8,6 @@ file before it is acknowledged, and everything acknowledged is readable even if 
 killed. If spans are refused, the file says so, because the rest might pass every check.
 """
 
-from __future__ import annotations
-
 import base64
 import gzip
 import io

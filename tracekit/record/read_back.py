@@ -3,8 +3,6 @@
 A lost write shows only if somebody looks for it.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Runs one recording from start to finish, with its servers, clients and faults."""
 
-from __future__ import annotations
-
 import re
 import socket
 import time

@@ -1,7 +1,5 @@
 """The schedule of faults, which depends only on the options and the seed."""
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Keeps what the servers wrote about a run, before their folder is removed."""
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Ctrl-C and its relatives end a recording, but never cut its cleanup short."""
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

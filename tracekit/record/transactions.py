@@ -3,8 +3,6 @@
 They follow Kingsbury & Alvaro 2020 (Elle) and Jepsen's tests of the same names.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any, NamedTuple
 

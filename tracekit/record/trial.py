@@ -1,7 +1,5 @@
 """The course of a test against ready servers: load under faults, recovery, and the final reads."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress

@@ -3,8 +3,6 @@
 The command is ``tracekit record file.py`` or ``tracekit record file.py:NAME``.
 """
 
-from __future__ import annotations
-
 import inspect
 import traceback
 from collections.abc import Iterator, Mapping

@@ -6,8 +6,6 @@ Locks have no leases. A lease may be held twice after a pause, by design, so the
 would blame a correct system.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from typing import Any

@@ -3,8 +3,6 @@
 No value is written twice, so every read identifies its write.
 """
 
-from __future__ import annotations
-
 import copy
 import itertools
 import random

@@ -3,8 +3,6 @@
 Without ``-v``, the terminal shows only what could reveal a misreading.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Chooses the assumptions to list. Without ``-v``, only those that could reveal a misreading."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@
 names the properties themselves. The same goes for the three parts of a snapshot.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

@@ -4,8 +4,6 @@ The runs are aligned at the last global state that both passed through. The firs
 earliest one that no other difference caused. Later events are not aligned.
 """
 
-from __future__ import annotations
-
 import math
 from functools import cached_property
 

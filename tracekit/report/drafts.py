@@ -4,8 +4,6 @@ A draft takes a word such as "commit" for a sign of a protocol. If it then canno
 protocol's checks, the log most likely has no such protocol, and naming it would only mislead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The answer to "why is this allowed?", for a terminal."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from tracekit.base.statements import plain_of

@@ -1,7 +1,5 @@
 """The labeled blocks and sentences that all of the terminal's findings share."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable
 

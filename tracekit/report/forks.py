@@ -4,8 +4,6 @@ user knows which is true::
     --join if they are one run (VIOLATED); --separate if not (HOLDS)
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from tracekit.analysis.verdicts.doubts import Fork, fork_of

@@ -3,8 +3,6 @@
 For a pass it names what holds, because nothing else was shown to.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from itertools import groupby, pairwise

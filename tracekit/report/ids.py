@@ -1,7 +1,5 @@
 """Renders the groups of ``--per`` for a terminal."""
 
-from __future__ import annotations
-
 from tracekit.analysis.ids.model import IdSummary, list_ids
 from tracekit.analysis.ids.stories import REPEATED, IdGroup
 from tracekit.base.words import clean, count, wrapped

@@ -3,8 +3,6 @@
 Causes are above their effects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

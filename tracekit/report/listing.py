@@ -1,7 +1,5 @@
 """Lists events in time order, one per line. In a long list, consecutive events share a line."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Rows, concat, order_by

@@ -1,7 +1,5 @@
 """Renders the manual's Markdown for a terminal."""
 
-from __future__ import annotations
-
 import io
 import re
 from typing import ClassVar

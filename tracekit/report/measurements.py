@@ -1,7 +1,5 @@
 """Describes what the checks examined and measured, and picks the few facts to show by default."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterable, Sequence
 

@@ -5,8 +5,6 @@
 - If there is neither, the step is what helps with the first reason's key, or else with its code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from tracekit.analysis.verdicts.doubts import fork_of

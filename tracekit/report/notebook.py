@@ -1,7 +1,5 @@
 """Displays results in notebooks."""
 
-from __future__ import annotations
-
 import html
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Words the outages of a run: a long one in a few lines, and a routine one in one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, timedelta
 

@@ -1,7 +1,5 @@
 """Summarizes a whole trace on one screen: what each process did, and when."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -3,8 +3,6 @@
 It has a lane per process, and the steps are numbered as in the text.
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Sequence
 

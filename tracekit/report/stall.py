@@ -1,7 +1,5 @@
 """Words a stall in about ten lines."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import groupby

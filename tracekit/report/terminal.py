@@ -1,7 +1,5 @@
 """Renders a result for a terminal: a healthy run in ten lines, a violated one in about a screen."""
 
-from __future__ import annotations
-
 import os
 import re
 import textwrap

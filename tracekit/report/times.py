@@ -1,7 +1,5 @@
 """The times of events, by the best clock that the run has."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Rows

@@ -1,7 +1,5 @@
 """Leaves details out of an UNKNOWN, so that its reason and its next step stand out."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import NamedTuple

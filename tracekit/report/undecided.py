@@ -1,7 +1,5 @@
 """Words the checks that are undecided. Each reason and each piece of advice appears once."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace

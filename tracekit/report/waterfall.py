@@ -1,7 +1,5 @@
 """Renders a request as text: a bar for each span on its critical path, with its self time."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Assertions about runs, for any test framework."""
 
-from __future__ import annotations
-
 from typing import Unpack
 
 from tracekit.api import Names, Settings, analyze, names, patterns_of

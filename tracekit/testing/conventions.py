@@ -5,8 +5,6 @@ It defines which argument is the key, and what a response or an exception means.
 A wrong guess could give a wrong verdict. So a call that fits no convention is an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Calls are checked when the test function returns, and again at teardown if there
 would count a failure in teardown alone as an error next to a passed test.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import tempfile

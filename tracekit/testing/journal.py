@@ -5,8 +5,6 @@ line precedes another's first, it returned before the other began. No clocks are
 lock can be held across a fork.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

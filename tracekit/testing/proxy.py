@@ -1,7 +1,5 @@
 """A proxy that wraps any object and writes the calls of its methods to a journal."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import sys

@@ -1,7 +1,5 @@
 """Recording: what one test's threads, tasks and processes did, joined and checked at its end."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

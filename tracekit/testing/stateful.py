@@ -5,8 +5,6 @@ a rule says so. The idea: Claessen et al., Finding Race Conditions in Erlang wit
 PULSE, ICFP 2009.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Coroutine

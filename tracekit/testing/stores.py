@@ -4,8 +4,6 @@ It follows redis-py, pymemcache and python-memcached, and any client whose metho
 names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 It is meant for recorders and for readers of small formats.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

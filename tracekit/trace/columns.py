@@ -3,8 +3,6 @@
 Columns are built from Arrow batches, one batch at a time, into arrays that are allocated once.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

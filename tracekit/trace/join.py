@@ -1,7 +1,5 @@
 """Joins the logs of several processes into the trace of one execution."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The native file format: Parquet with the schema's columns, and the declarations as metadata."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Iterable, Mapping

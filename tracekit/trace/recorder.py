@@ -3,8 +3,6 @@
 The recorder keeps the clocks, and writes each event before its call returns.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 import errno

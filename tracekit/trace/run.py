@@ -1,7 +1,5 @@
 """What a trace declares about its run, apart from events: the metadata entry ``tracekit.run``."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 from dataclasses import field, fields, replace

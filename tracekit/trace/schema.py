@@ -3,8 +3,6 @@
 docs/reference/trace-format.md is generated from this definition of the columns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum

@@ -1,7 +1,5 @@
 """The immutable columns of one recorded execution, and the record of what its reader skipped."""
 
-from __future__ import annotations
-
 import importlib
 import itertools
 import json

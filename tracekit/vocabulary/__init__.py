@@ -3,8 +3,6 @@
 The checks, the reference implementations and the docs share them.
 """
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 from collections.abc import Mapping

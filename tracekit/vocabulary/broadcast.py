@@ -3,8 +3,6 @@
 See Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

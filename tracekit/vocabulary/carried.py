@@ -1,7 +1,5 @@
 """The timestamps that a message carried, which a receive may record instead of a message id."""
 
-from __future__ import annotations
-
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 

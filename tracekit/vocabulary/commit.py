@@ -9,8 +9,6 @@ See Bernstein, Hadzilacos & Goodman 1987, "Concurrency Control and Recovery in D
 chapter 7.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

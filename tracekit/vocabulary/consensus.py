@@ -1,7 +1,5 @@
 """Binary consensus in rounds: inputs, estimates and decisions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

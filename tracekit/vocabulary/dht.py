@@ -5,8 +5,6 @@ They have nodes on a ring, the nodes' keys, and replicas on hosts.
 A host is a process. It may have several nodes (virtual nodes, or tokens), each at its own position.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What each domain declares about its fields and events."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import field
 from typing import Any

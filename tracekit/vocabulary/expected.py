@@ -3,8 +3,6 @@
 `tracekit.checks.rules.incomplete` finds the events that lack one.
 """
 
-from __future__ import annotations
-
 from tracekit.base.immutable import immutable_value
 from tracekit.trace.schema import Kind
 

@@ -3,8 +3,6 @@
 Their events have the kind `fault` and the process `nemesis`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ See Lamport, Shostak & Pease, "The Byzantine Generals Problem", 1982.
 Traitors are declared by the run or by `fault.byzantine` events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Histories: the micro-operations of transactions, and a store's own numbering of its changes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from tracekit.trace.schema import Field, Type

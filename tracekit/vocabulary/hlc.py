@@ -3,8 +3,6 @@
 See Kulkarni et al., "Logical Physical Clocks", OPODIS 2014.
 """
 
-from __future__ import annotations
-
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 

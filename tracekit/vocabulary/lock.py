@@ -13,8 +13,6 @@ of a lock with the same holder and token are one grant reported twice, as happen
 The same goes for the end of a grant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ No check reads such a column or event, so a misspelling could hide the very viol
 is looking for.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

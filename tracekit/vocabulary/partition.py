@@ -5,8 +5,6 @@ This also covers the consumer groups that share them.
 See Kreps, Narkhede & Rao 2011, "Kafka: a Distributed Messaging System for Log Processing" (NetDB).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

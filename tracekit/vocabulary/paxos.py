@@ -6,8 +6,6 @@ machine. An acceptor's event carries its state *after* the event (`paxos.promise
 acceptance that it sends stands for its step.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -4,8 +4,6 @@ The events cover views, the three phases and checkpoints. Byzantine replicas are
 or by `fault.byzantine` events, and the rules apply to all other replicas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

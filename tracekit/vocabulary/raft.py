@@ -9,8 +9,6 @@ So a receive, the resulting state and the log change are one atomic event. A fie
 lacks is unchanged or unrecorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

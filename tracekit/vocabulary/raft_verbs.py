@@ -1,7 +1,5 @@
 """The short verbs for the lines that implementations of Raft print."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

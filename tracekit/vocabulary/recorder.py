@@ -1,7 +1,5 @@
 """The fields that the Recorder itself adds about a process and its log."""
 
-from __future__ import annotations
-
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 

@@ -1,7 +1,5 @@
 """Replicas: the updates delivered to them, their states, and which of them served a client."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a server says about itself, whatever its protocol is. Outages are found from these."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -6,8 +6,6 @@ Any replicated log may add these fields to its own events, such as an apply in R
 Multi-Paxos. An event with `smr.command` applies a command, whatever its name is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -6,8 +6,6 @@ Messages whose names begin with ``snapshot.`` belong to the algorithm that takes
 other messages belong to the computation that is recorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ OpenTelemetry, Jaeger and Zipkin record them.
 See Sigelman et al. 2010, "Dapper, a Large-Scale Distributed Systems Tracing Infrastructure".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

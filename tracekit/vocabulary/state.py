@@ -1,7 +1,5 @@
 """How a domain declares a process's state, which the report and ``tracekit show --at`` display."""
 
-from __future__ import annotations
-
 from tracekit.base.immutable import immutable_value
 
 UNKNOWN = "?"

@@ -1,7 +1,5 @@
 """Verbs: the short words with which people say what a log line means. These belong to no domain."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import field
 from typing import Any

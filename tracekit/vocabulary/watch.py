@@ -1,7 +1,5 @@
 """Watches: streams in which a store reports its numbered changes (etcd's revisions) to a client."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

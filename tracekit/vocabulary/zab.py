@@ -1,7 +1,5 @@
 """Zab, the atomic broadcast of ZooKeeper (Junqueira, Reed & Serafini, DSN 2011)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The messages of an operation's two rounds: query and answer, then update and acknowledgement."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Mutants of the quorum register, each with one rule broken."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 

@@ -1,7 +1,5 @@
 """A server of the register. It also coordinates operations for the clients that ask it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """The design of the quorum register: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.abd.mutants import BUGS
 from reference_impls.protocols.abd.node import AbdNode
 from reference_impls.workloads.kv import REGISTERS

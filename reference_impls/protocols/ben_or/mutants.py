@@ -1,7 +1,5 @@
 """Mutants of Ben-Or's protocol, each with one rule broken."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.ben_or.node import BenOr
 from reference_impls.runtime.plan import Bug, by_name
 from tracekit.protocols import Mutant

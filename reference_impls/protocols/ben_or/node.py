@@ -1,7 +1,5 @@
 """A process as a pure state machine. Step numbers refer to the paper's protocol A."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

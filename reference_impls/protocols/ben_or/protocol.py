@@ -1,7 +1,5 @@
 """The design of Ben-Or's consensus: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from typing import Any

@@ -5,8 +5,6 @@ It schedules messages within the network's limits.
 Every message arrives, but one that would help two processes agree arrives slightly too late.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from typing import Any

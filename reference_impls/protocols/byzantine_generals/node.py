@@ -1,7 +1,5 @@
 """A general as a pure state machine. Numbers in comments are sections of the paper."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

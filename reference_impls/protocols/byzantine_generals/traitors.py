@@ -1,7 +1,5 @@
 """The traitors' strategies, and one mutant of the loyal generals."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

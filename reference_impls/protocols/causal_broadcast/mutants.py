@@ -1,7 +1,5 @@
 """Mutants of causal broadcast, each with one rule broken."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from reference_impls.protocols.causal_broadcast.node import Broadcast, CausalNode

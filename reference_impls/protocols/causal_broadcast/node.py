@@ -1,7 +1,5 @@
 """A process that broadcasts now and then, and holds messages until their causes are delivered."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple

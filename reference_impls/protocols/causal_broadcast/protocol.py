@@ -1,7 +1,5 @@
 """The design of causal broadcast: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from reference_impls.protocols.causal_broadcast.mutants import BUGS

@@ -1,7 +1,5 @@
 """Mutants of the causal store, each with one rule broken."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.causal_kv.node import CausalReplica
 from reference_impls.protocols.replica import MILLISECOND, Update
 from reference_impls.runtime.plan import Bug

@@ -1,7 +1,5 @@
 """A replica that applies an update only after everything that it may depend on."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.replica import Replica, Update
 
 

@@ -1,7 +1,5 @@
 """The design of the causal store: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.causal_kv.mutants import BUGS
 from reference_impls.protocols.causal_kv.node import CausalReplica
 from reference_impls.workloads.kv import REGISTERS

@@ -1,7 +1,5 @@
 """Mutants of Chandy and Lamport's algorithm, each with one rule broken."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from reference_impls.protocols.chandy_lamport.node import ChandyLamportNode, Marker

@@ -1,7 +1,5 @@
 """A process of the bank that takes snapshots with markers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The design of Chandy and Lamport's snapshots: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.chandy_lamport.mutants import BUGS
 from reference_impls.protocols.chandy_lamport.node import ChandyLamportNode
 from reference_impls.runtime.plan import Design

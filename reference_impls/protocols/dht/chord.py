@@ -1,7 +1,5 @@
 """A node's ring neighbors, and how it maintains them (Zave 2017; Stoica et al. 2003, IV-E)."""
 
-from __future__ import annotations
-
 from itertools import takewhile
 
 from reference_impls.protocols.dht.messages import AskLinks, Links, Notify

@@ -1,7 +1,5 @@
 """Clients that put and get keys, while an administrator makes hosts leave and rejoin the ring."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -6,8 +6,6 @@ A key's replicas are at the nodes that follow it (Stoica et al. 2003, IV-E: "fai
 replication"), on different hosts (DeCandia et al. 2007, 4.3).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from random import Random
 from typing import Any

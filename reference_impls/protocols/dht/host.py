@@ -3,8 +3,6 @@
 It joins and leaves the ring with its nodes, maintains its keys, and serves clients.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds the node that owns a position (Stoica et al. 2003, IV-D)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 

@@ -3,8 +3,6 @@
 Every question is answered immediately, so silence means that the host has failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, ClassVar, NamedTuple

@@ -1,7 +1,5 @@
 """Mutants of the table, each with one rule broken."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 from reference_impls.protocols.dht.chord import ChordNode

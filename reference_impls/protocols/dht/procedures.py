@@ -7,8 +7,6 @@ A procedure is a generator. It yields a request, and is resumed with the result:
     links = yield Ask(successor, AskLinks(successor.position))  # None means that the host has failed
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from typing import Any, NamedTuple, TypeVar
 

@@ -1,7 +1,5 @@
 """The design of the distributed hash table: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

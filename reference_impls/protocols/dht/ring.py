@@ -3,8 +3,6 @@
 See Karger et al. 1997, and Stoica et al. 2003, IV-B.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Collection, Sequence
 from hashlib import sha1

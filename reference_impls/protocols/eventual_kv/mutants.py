@@ -1,7 +1,5 @@
 """Mutants of the eventually consistent store, each with one rule broken."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from reference_impls.protocols.eventual_kv.node import EventualReplica

@@ -1,7 +1,5 @@
 """A replica that applies every update as soon as it arrives."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 

@@ -1,7 +1,5 @@
 """Replicated objects whose updates commute (Shapiro et al., INRIA RR-7506)."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The design of the eventually consistent store: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.eventual_kv.mutants import BUGS
 from reference_impls.protocols.eventual_kv.node import EventualReplica
 from reference_impls.workloads.kv import OBJECTS

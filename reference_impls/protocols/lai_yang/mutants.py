@@ -1,7 +1,5 @@
 """Mutants of Lai and Yang's algorithm, each with one rule broken."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.lai_yang.node import Count, LaiYangNode
 from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.plan import Bug, by_name

@@ -1,7 +1,5 @@
 """A process of the bank that takes snapshots with colored messages."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from random import Random

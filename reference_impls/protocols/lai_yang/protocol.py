@@ -1,7 +1,5 @@
 """The design of Lai and Yang's snapshots: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.lai_yang.mutants import BUGS
 from reference_impls.protocols.lai_yang.node import LaiYangNode
 from reference_impls.runtime.plan import Design

@@ -1,7 +1,5 @@
 """Mutants of Lamport's mutual exclusion, each with one rule broken."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.lamport_mutex.node import LamportNode, Stamp
 from reference_impls.runtime.plan import Bug, by_name
 from tracekit.protocols import Mutant

@@ -1,7 +1,5 @@
 """A process that repeatedly enters the critical section, following Lamport's five rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from random import Random

@@ -1,7 +1,5 @@
 """The design of Lamport's mutual exclusion: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from reference_impls.protocols.lamport_mutex.mutants import BUGS

@@ -3,8 +3,6 @@
 It tracks when its lease ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random

@@ -1,7 +1,5 @@
 """The messages between clients and servers, among servers, and between clients and the storage."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """Mutants of the lock service, each with one rule broken."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from reference_impls.protocols.lock.client import LockClient, Section

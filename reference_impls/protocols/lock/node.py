@@ -3,8 +3,6 @@
 The leader decides about locks, and followers store its decisions.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping, Sequence
 from random import Random

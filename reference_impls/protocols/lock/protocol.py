@@ -1,7 +1,5 @@
 """The design of the lock service: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.lock.messages import DRIFT_PPM, LEASES
 from reference_impls.protocols.lock.mutants import BUGS
 from reference_impls.protocols.lock.node import LockNode

@@ -3,8 +3,6 @@
 It checks fencing tokens (Kleppmann 2016; Chubby's sequencers, section 2.4).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

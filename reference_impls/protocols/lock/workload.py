@@ -3,8 +3,6 @@
 Faults hit them as well as the servers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial

@@ -5,8 +5,6 @@ contents and every client's latest result. Sigma is the commands of `kv_store`, 
 is `apply`, and q0 is the empty store.
 """
 
-from __future__ import annotations
-
 from hashlib import blake2b
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The messages of both phases for many slots, and those for learning, heartbeats and clients."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 Faults give a bug the chance to show, but never force it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 from typing import Any

@@ -3,8 +3,6 @@
 Numbers in comments are sections of the paper.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 from typing import Any

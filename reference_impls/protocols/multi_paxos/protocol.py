@@ -1,7 +1,5 @@
 """The design of Multi-Paxos: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.multi_paxos.messages import ClientRequest
 from reference_impls.protocols.multi_paxos.mutants import BUGS
 from reference_impls.protocols.multi_paxos.node import MultiPaxosNode

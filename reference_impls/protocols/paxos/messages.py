@@ -1,7 +1,5 @@
 """The messages of the two phases (2.2), learning (2.3) and clients, with their rows' fields."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, ClassVar, NamedTuple

@@ -3,8 +3,6 @@
 Faults give a bug the chance to show, but never force it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from reference_impls.protocols.paxos.node import Attempt, PaxosNode

@@ -1,7 +1,5 @@
 """The design of single-decree Paxos: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.paxos.messages import Submit
 from reference_impls.protocols.paxos.mutants import BUGS
 from reference_impls.protocols.paxos.node import PaxosNode

@@ -1,7 +1,5 @@
 """Garbage collection (4.3): checkpoints, their proofs, and the messages that they make obsolete."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.multi_paxos.machine import Machine
 from reference_impls.protocols.pbft.messages import Checkpoint, Stable, State
 from reference_impls.protocols.pbft.replica import Replica

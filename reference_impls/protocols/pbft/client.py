@@ -3,8 +3,6 @@
 It accepts a result from f + 1 replicas, because at least one of them is correct.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ They are those of a client's request (4.1), the three phases (4.2), checkpoints 
 changes (4.4).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple

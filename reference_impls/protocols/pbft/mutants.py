@@ -3,8 +3,6 @@
 Faults and Byzantine replicas expose a bug, but never force it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from reference_impls.protocols.multi_paxos.machine import NO_OP

@@ -1,7 +1,5 @@
 """A node as a pure state machine: its inputs, its timers and its retransmissions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

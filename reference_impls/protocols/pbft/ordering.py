@@ -1,7 +1,5 @@
 """The normal case: a client's request (4.1), and the three phases that order it (4.2)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from reference_impls.protocols.multi_paxos.machine import NO_OP, digest_of

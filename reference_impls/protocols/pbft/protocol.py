@@ -1,7 +1,5 @@
 """The design of PBFT: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.pbft.client import PbftClient
 from reference_impls.protocols.pbft.messages import Request
 from reference_impls.protocols.pbft.mutants import BUGS

@@ -1,7 +1,5 @@
 """A replica's state, and the definitions of primary and quorum."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from random import Random
 

@@ -1,7 +1,5 @@
 """Byzantine strategies that are specific to PBFT. Their docstrings are shown to users."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 When a primary fails, the next one continues with whatever may have been committed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from reference_impls.protocols.multi_paxos.machine import NO_OP

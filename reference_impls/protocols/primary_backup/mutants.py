@@ -1,7 +1,5 @@
 """Mutants of primary and backups, each with one rule broken."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from reference_impls.protocols.primary_backup.node import Server

@@ -1,7 +1,5 @@
 """The primary, which is the first server, and its backups."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random

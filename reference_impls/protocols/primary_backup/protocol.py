@@ -1,7 +1,5 @@
 """The design of primary and backups: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.primary_backup.mutants import BUGS
 from reference_impls.protocols.primary_backup.node import Server
 from reference_impls.workloads.kv import REGISTERS

@@ -1,7 +1,5 @@
 """An administrator that requests membership changes and leadership transfers while clients work."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial

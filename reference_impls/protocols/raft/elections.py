@@ -3,8 +3,6 @@
 It includes pre-vote (thesis 9.6) and protection against disruption (6; thesis 4.2.3).
 """
 
-from __future__ import annotations
-
 from reference_impls.protocols.raft.messages import (
     PreVote,
     PreVoteResponse,

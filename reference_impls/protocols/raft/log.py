@@ -1,7 +1,5 @@
 """A server's log, its entries, and the snapshot that may replace its prefix (paper 5.3, 6, 7)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 

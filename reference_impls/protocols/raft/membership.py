@@ -4,8 +4,6 @@ Membership changes follow paper 6 and thesis 4, learners thesis 4.2.1, and leade
 thesis 3.10.
 """
 
-from __future__ import annotations
-
 from reference_impls.protocols.raft.log import Configuration, Entry
 from reference_impls.protocols.raft.messages import AdminRequest, AdminResponse, TimeoutNow
 from reference_impls.protocols.raft.server import ELECTION_TIMEOUT, LEADER, Server

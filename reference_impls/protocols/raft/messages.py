@@ -3,8 +3,6 @@
 Each comes with the fields of its row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

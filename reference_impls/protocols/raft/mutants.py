@@ -4,8 +4,6 @@ Some bugs show only in rare situations. Their runs get faults that create those 
 `--faults` says otherwise. The bug itself is never forced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

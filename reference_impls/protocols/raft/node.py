@@ -6,8 +6,6 @@ This module combines its concerns and dispatches its inputs.
 Ongaro's thesis.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

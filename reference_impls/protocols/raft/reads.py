@@ -1,7 +1,5 @@
 """Reads that bypass the log: read index (8; thesis 6.4) and leases (thesis 6.4.1)."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.raft.server import ELECTION_TIMEOUT, LEADER, Server
 from reference_impls.workloads.kv_store import Command
 

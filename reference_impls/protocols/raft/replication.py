@@ -1,7 +1,5 @@
 """Log replication (5.3) and commitment (5.3, 5.4.2)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from reference_impls.protocols.raft.log import Configuration, Entry

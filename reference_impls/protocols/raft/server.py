@@ -3,8 +3,6 @@
 This module also has the interfaces between the server's concerns.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Sequence

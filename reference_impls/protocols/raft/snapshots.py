@@ -1,7 +1,5 @@
 """Log compaction (7) and the installation of snapshots (Figure 13)."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.raft.log import Snapshot
 from reference_impls.protocols.raft.messages import InstallSnapshot, InstallSnapshotResponse
 from reference_impls.protocols.raft.server import LEADER, Server

@@ -1,7 +1,5 @@
 """The messages of three-phase commit that two-phase commit lacks; the rest are in `commit_site`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

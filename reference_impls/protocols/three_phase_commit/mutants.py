@@ -1,7 +1,5 @@
 """Mutants of three-phase commit, each with one rule broken."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from reference_impls.protocols.commit_site import ABORT, COMMIT

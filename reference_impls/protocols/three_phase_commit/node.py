@@ -3,8 +3,6 @@
 TR1 to TR4 are the termination rules of the book's 7.5.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Mutants of two-phase commit, each with one rule broken."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.commit_site import ABORT, COMMIT
 from reference_impls.protocols.two_phase_commit.node import Transaction, TwoPhaseCommitNode
 from reference_impls.runtime.faults import Ambush

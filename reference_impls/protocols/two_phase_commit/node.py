@@ -3,8 +3,6 @@
 Numbers are sections of Bernstein, Hadzilacos & Goodman.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any

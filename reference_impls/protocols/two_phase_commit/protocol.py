@@ -1,7 +1,5 @@
 """The design of two-phase commit: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.commit_site import CLAIMS
 from reference_impls.protocols.two_phase_commit.mutants import BUGS
 from reference_impls.protocols.two_phase_commit.node import TwoPhaseCommitNode

@@ -1,7 +1,5 @@
 """Runs clients' transactions: reads from the shards, buffers writes, and commits in two phases."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Generator, Iterable, Sequence
 from dataclasses import dataclass, field

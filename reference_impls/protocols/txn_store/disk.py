@@ -1,7 +1,5 @@
 """Tables that survive a crash."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from reference_impls.runtime.effects import Effect, Persist

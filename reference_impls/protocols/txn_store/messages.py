@@ -1,7 +1,5 @@
 """A coordinator's calls to the oracle and the shards. Each may be lost, delayed or duplicated."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Mutants of the transactional store, each with one rule broken."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from reference_impls.protocols.txn_store.coordinator import Coordinator, Procedure

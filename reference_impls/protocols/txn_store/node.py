@@ -1,7 +1,5 @@
 """A node of the store. It dispatches each message to its coordinator, its shard or its oracle."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any

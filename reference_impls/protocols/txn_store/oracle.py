@@ -1,7 +1,5 @@
 """The source of timestamps, and the test that makes snapshot isolation serializable."""
 
-from __future__ import annotations
-
 from itertools import takewhile
 from typing import NamedTuple
 

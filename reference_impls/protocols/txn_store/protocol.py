@@ -1,7 +1,5 @@
 """The design of the transactional store: its claims, faults, mutants and workload."""
 
-from __future__ import annotations
-
 from reference_impls.protocols.txn_store.mutants import BUGS
 from reference_impls.protocols.txn_store.node import CONTROLS, StoreNode
 from reference_impls.runtime.faults import FAULTS

@@ -1,7 +1,5 @@
 """A node's share of the keys: their versions, and the locks of unfinished transactions."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from math import inf

@@ -1,7 +1,5 @@
 """Client processes. They run inside the parent, each with its own connection and recorder."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 It is the `World` that faults act on and the `Stage` that the workload uses.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import secrets

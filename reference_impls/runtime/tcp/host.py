@@ -4,8 +4,6 @@ Steps and rows are the same as in the simulator (see `effects`). Persisted state
 before anything that depends on it leaves the process.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections import deque

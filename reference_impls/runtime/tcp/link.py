@@ -1,7 +1,5 @@
 """A process's connection to the proxy."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -7,8 +7,6 @@ once. A stopped process (SIGSTOP) cannot notice that. On Linux the kernel kills 
 its orphaned process group is resumed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import importlib

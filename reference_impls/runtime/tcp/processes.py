@@ -4,8 +4,6 @@ A node never outlives its run. The parent kills it at the end, after an error an
 interruption. If the parent itself is killed, the node notices (see `node`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 The network model decides whether, when and how often each arrives.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Runs a plan as real processes, and joins their logs into one trace."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

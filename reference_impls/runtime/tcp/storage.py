@@ -7,8 +7,6 @@ therefore stores how many events the trace had before it, and it only counts if 
 followed.
 """
 
-from __future__ import annotations
-
 import os
 import zlib
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -9,8 +9,6 @@ built (a checkpoint may hold a whole state machine), and this package's named tu
 dataclasses and enums.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import pickle

@@ -1,7 +1,5 @@
 """Recordings with several violations, and the order in which a result lists them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit.analysis.blame.ranking import causes_first

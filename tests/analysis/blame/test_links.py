@@ -3,8 +3,6 @@
 Otherwise it is at most later.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

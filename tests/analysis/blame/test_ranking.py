@@ -2,8 +2,6 @@
 shows.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

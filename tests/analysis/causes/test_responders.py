@@ -1,7 +1,5 @@
 """A finding names the servers that answered, and their faults."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The splitters for Raft, against the whole analysis."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 from random import Random

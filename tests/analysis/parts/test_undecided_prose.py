@@ -1,7 +1,5 @@
 """A large log of prose is checked in parts only if that loses no verdict."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The work of each protocol, in logs that are stuck and in logs that only look so."""
 
-from __future__ import annotations
-
 import pytest
 
 import tracekit

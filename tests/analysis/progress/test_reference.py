@@ -1,7 +1,5 @@
 """Correct reference runs are never stuck, and the mutants that hang are."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from random import Random

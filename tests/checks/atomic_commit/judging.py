@@ -1,7 +1,5 @@
 """Runs every check of atomic commitment on a trace."""
 
-from __future__ import annotations
-
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult

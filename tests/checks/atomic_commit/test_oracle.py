@@ -2,8 +2,6 @@
 mistakes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from random import Random

@@ -2,8 +2,6 @@
 atomic commitment.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """Three processes that deliver one log of messages, driven by a seed; some of them go wrong."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

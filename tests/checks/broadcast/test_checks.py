@@ -2,8 +2,6 @@
 decide.
 """
 
-from __future__ import annotations
-
 from tests.checks.broadcast.runs import PROCESSES, WHOLE, check, row, trace
 from tracekit.results import Verdict
 from tracekit.trace.run import Run

@@ -1,7 +1,5 @@
 """Correct broadcasts of which something is not recorded break no rule."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Both rules of broadcasts against their brute-force definitions, on runs with mistakes."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

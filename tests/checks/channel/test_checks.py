@@ -1,7 +1,5 @@
 """channel.delivery: what no channel may do, and what channels do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """channel.fifo against its definition over all pairs of messages."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import permutations
 from typing import Any

@@ -1,7 +1,5 @@
 """Messages that were never received, or received more than once, are named."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

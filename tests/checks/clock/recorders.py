@@ -1,7 +1,5 @@
 """Conventions for recording logical clocks, and short ways to write and check clocked events."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.oracle.clocks import Recorder

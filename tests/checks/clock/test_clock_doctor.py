@@ -2,8 +2,6 @@
 convention.
 """
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, assume, given
 from hypothesis import strategies as st

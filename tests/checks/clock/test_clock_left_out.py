@@ -2,8 +2,6 @@
 events could explain is unknown, unless the recording is declared whole.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 from typing import Any

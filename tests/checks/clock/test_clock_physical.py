@@ -1,7 +1,5 @@
 """clock.physical: readings against declared bounds, by the definition over all pairs of events."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

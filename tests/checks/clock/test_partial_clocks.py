@@ -2,8 +2,6 @@
 wrong.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Small random histories, as traces and as the oracle's operations."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Sequence

@@ -7,8 +7,6 @@ Fifty histories are judged together, as the keys of one trace; ``--together 1`` 
 one, with cores.
 """
 
-from __future__ import annotations
-
 import argparse
 import random
 import sys

@@ -8,8 +8,6 @@ operations that were never answered and values that nobody wrote are among them;
 checked as well.
 """
 
-from __future__ import annotations
-
 import argparse
 import random
 import sys

@@ -1,7 +1,5 @@
 """Small programs of sessions, written as the papers write them, and as traces."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Builds histories that end with final reads. Times are in milliseconds."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Sequence

@@ -2,8 +2,6 @@
 refused.
 """
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The session models on histories with compare-and-sets that succeed, fail or time out."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator, Sequence
 from itertools import chain, product

@@ -1,7 +1,5 @@
 """Missing events and wrong clocks excuse what they can explain, and nothing else."""
 
-from __future__ import annotations
-
 import json
 import random
 from pathlib import Path

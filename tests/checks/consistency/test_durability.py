@@ -2,8 +2,6 @@
 holds.
 """
 
-from __future__ import annotations
-
 import json
 import random
 from itertools import combinations

@@ -2,8 +2,6 @@
 value it has.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

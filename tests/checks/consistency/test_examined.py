@@ -1,7 +1,5 @@
 """A check passes only if it could have failed, and says why if it could not."""
 
-from __future__ import annotations
-
 import itertools
 import random
 from dataclasses import replace

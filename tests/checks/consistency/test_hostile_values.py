@@ -1,7 +1,5 @@
 """Values whose text is not what the format promises: never a wrong verdict, never a traceback."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The ladder: its table is true of what the checks decide, and what it answers is not run."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Lost writes: the count is that of a brute-force search, in every way of analyzing a run."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections import Counter

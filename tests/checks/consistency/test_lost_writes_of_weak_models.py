@@ -1,7 +1,5 @@
 """Durability under models that ignore real time, and under ``--expect``."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Maelstrom's error ``key-does-not-exist`` is a read of nil."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Calls of one line beside calls of two, and a client's calls within one tick of the clock."""
 
-from __future__ import annotations
-
 import random
 from itertools import product
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A counter may read as nil until its first update, and never afterward."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.checks.consistency.linearizability.workloads import Call, judged

@@ -1,7 +1,5 @@
 """Every recorded response is checked, or the result says that it is not."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

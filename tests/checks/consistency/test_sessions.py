@@ -1,7 +1,5 @@
 """Sessions from operations: order, reads-from, open writes, and what is left unclear."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

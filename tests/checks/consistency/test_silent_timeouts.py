@@ -3,8 +3,6 @@
 The rows do not say which call a response belongs to.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from random import Random
 

@@ -1,7 +1,5 @@
 """The worked examples at the top of the algorithms' files say what the code does."""
 
-from __future__ import annotations
-
 import pytest
 
 import tracekit

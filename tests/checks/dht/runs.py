@@ -2,8 +2,6 @@
 wrong.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

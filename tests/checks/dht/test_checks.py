@@ -1,7 +1,5 @@
 """Where the recording of a hash table does not decide, and what is measured of it."""
 
-from __future__ import annotations
-
 from tests.checks.dht.runs import check, trace
 from tests.oracle.dht import Row
 from tests.support.examples import recording

@@ -1,7 +1,5 @@
 """The log of somebody else's Chord, whose positions are hexadecimal, through a mapping."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit.analysis.whole import analyze

@@ -1,7 +1,5 @@
 """Events that make no sense: no check of hash tables fails or warns, whatever a recorder writes."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

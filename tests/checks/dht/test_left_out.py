@@ -1,7 +1,5 @@
 """Correct runs of a hash table of which something is not recorded break no rule."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """The rules of hash tables against their brute-force definitions, on runs with mistakes."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 
 import pytest

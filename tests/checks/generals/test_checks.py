@@ -1,7 +1,5 @@
 """IC1 and IC2 against their brute-force definitions, and on recordings that lack something."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

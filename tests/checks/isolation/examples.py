@@ -1,7 +1,5 @@
 """Builds a history of transactions from one line of text, and checks an isolation level."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

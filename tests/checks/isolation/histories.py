@@ -3,8 +3,6 @@
 python -m tests.checks.isolation.histories --histories 100000 --seed 1
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

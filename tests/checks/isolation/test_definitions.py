@@ -1,7 +1,5 @@
 """Every level agrees with its definition, and every commit order can be replayed."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """The kernels on graphs against networkx; compiled kernels against interpreted ones."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import networkx as nx

@@ -2,8 +2,6 @@
 history.
 """
 
-from __future__ import annotations
-
 from graphlib import CycleError, TopologicalSorter
 from itertools import product
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Short ways to write events about locks, and to judge them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.execution import Execution, Options

@@ -2,8 +2,6 @@
 names do not matter.
 """
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

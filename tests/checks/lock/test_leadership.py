@@ -1,7 +1,5 @@
 """Holders that report their own state, as leaders without terms do."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.checks.lock.events import check, event

@@ -2,8 +2,6 @@
 break no rule.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

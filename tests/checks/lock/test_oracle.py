@@ -1,7 +1,5 @@
 """The checks of locks against their definitions, on small recordings that anybody may have made."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given

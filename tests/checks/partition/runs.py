@@ -2,8 +2,6 @@
 of them go wrong.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

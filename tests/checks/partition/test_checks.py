@@ -1,7 +1,5 @@
 """What is said of partitions, and where the recording does not decide."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tests.checks.partition.runs import Row, check, row, trace

@@ -4,8 +4,6 @@ rules.
 Independent instances, or instances that share their ballots and promises as the slots of a log do.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import strategies as st

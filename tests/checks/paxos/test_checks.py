@@ -2,8 +2,6 @@
 that make no sense.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 from dataclasses import replace

@@ -2,8 +2,6 @@
 violated.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from random import Random
 

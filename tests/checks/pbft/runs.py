@@ -2,8 +2,6 @@
 protocol.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from random import Random
 from typing import Any

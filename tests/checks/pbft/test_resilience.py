@@ -1,7 +1,5 @@
 """What is said about the number of replicas if nothing shows it."""
 
-from __future__ import annotations
-
 from tests.support.examples import recording
 from tracekit.analysis.whole import analyze
 from tracekit.report.terminal import render

@@ -1,7 +1,5 @@
 """Short ways to write Raft events by hand."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.execution import Execution, Options

@@ -1,7 +1,5 @@
 """Runs every Raft check on a trace."""
 
-from __future__ import annotations
-
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult

@@ -5,8 +5,6 @@ Every event is recorded with the state after it, log change included, as `tracek
 says.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

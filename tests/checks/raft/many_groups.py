@@ -4,8 +4,6 @@ The groups of a run are recorded in the same way, so that they share batches, ex
 damaged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from random import Random

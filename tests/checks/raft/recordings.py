@@ -4,8 +4,6 @@ The etcd recordings write a log change only when it reaches the disk, after rows
 the commit index in memory; the checks notice that (`RaftLogs.lag`).
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

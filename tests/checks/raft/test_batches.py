@@ -1,7 +1,5 @@
 """Groups that are judged together get the same results as if each were judged alone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from random import Random
 

@@ -2,8 +2,6 @@
 leave unknown.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

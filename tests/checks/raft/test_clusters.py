@@ -3,8 +3,6 @@
 Each has a bug within one cluster, and near misses that must not pass.
 """
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Failover times and periods without service, against their definitions."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from statistics import median
 

@@ -1,7 +1,5 @@
 """Several Raft groups in one trace, and leaders that other processes name."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.checks.raft.events import Events, anomalies, three_groups

@@ -1,7 +1,5 @@
 """Events that make no sense: no check fails, warns or loops, whatever a recorder writes."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

@@ -2,8 +2,6 @@
 Raft, nor of replicated machines.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

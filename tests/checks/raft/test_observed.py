@@ -2,8 +2,6 @@
 end.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every Raft check against its brute-force definition, on runs with and without mistakes."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """Raft recordings with gaps: what is missing is never held against the protocol."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

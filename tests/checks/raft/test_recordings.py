@@ -2,8 +2,6 @@
 manifest states.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from tests.checks.raft.judging import OWN_EVENTS, results

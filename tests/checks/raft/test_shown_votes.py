@@ -2,8 +2,6 @@
 votes.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

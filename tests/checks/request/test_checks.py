@@ -2,8 +2,6 @@
 would ask about.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -5,8 +5,6 @@ Leases are not among them: a holder whose lock.leave is missing is taken to keep
 page says.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

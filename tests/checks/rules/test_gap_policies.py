@@ -1,7 +1,5 @@
 """The facts about what a recording lacks, and the two policies that draw conclusions from them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Gaps in seq: what stood there may excuse a violation, and is no reason to doubt what holds."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

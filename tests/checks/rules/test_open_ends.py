@@ -1,7 +1,5 @@
 """A log without its end mark casts doubt only on what could have followed its last line."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """The worked example at the top of ``tracekit/checks/rules/past.py``."""
 
-from __future__ import annotations
-
 import re
 
 import numpy as np

@@ -2,8 +2,6 @@
 something.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Seeded runs of a replicated state machine, and the results of its checks."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

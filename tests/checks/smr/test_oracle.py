@@ -2,8 +2,6 @@
 and on nonsense.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 

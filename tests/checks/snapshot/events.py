@@ -1,7 +1,5 @@
 """Short ways to write the events of a snapshot by hand."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.results import CheckResult

@@ -2,8 +2,6 @@
 any step.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

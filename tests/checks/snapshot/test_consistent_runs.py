@@ -2,8 +2,6 @@
 damaged logs.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import permutations
 from pathlib import Path

@@ -2,8 +2,6 @@
 where the beginning or the end of its recording is missing.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -2,8 +2,6 @@
 go wrong.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """What events say about their changes, against a store that is replayed."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from random import Random

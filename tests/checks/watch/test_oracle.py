@@ -2,8 +2,6 @@
 missing.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import zip_longest
 

@@ -2,8 +2,6 @@
 missing.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 from hypothesis import given

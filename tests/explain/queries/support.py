@@ -1,7 +1,5 @@
 """Runs the command line in this process."""
 
-from __future__ import annotations
-
 from click.testing import CliRunner
 
 from tracekit.cli.main import tracekit_command

@@ -2,8 +2,6 @@
 the command.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """An anonymous excerpt has no number that tells the date, and still has its violation."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

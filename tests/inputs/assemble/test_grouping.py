@@ -1,7 +1,5 @@
 """Grouping logs into runs agrees with comparing each log with every earlier group."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """Content decides which files are one log, whatever their names."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Compares a log that is read in pieces with its whole reading."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Sequence

@@ -2,8 +2,6 @@
 they may not.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import random

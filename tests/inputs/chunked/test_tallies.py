@@ -2,8 +2,6 @@
 sentences say.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Compressed files, archives, and binary files that cannot be read."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import shutil

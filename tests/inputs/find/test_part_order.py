@@ -1,7 +1,5 @@
 """The order of the rows in a folder of parts, and the files of a Delta table."""
 
-from __future__ import annotations
-
 import json
 import random
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The files of a rotated log are one log. Files that are only named like them are not."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

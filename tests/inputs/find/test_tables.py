@@ -1,7 +1,5 @@
 """Tables as other programs write them, and as people type and save them."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """OpenTelemetry's log records are read one by one, in every encoding and beside spans."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from contextlib import closing

@@ -3,8 +3,6 @@
 The styles below are those of journalctl 252.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

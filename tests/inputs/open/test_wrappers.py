@@ -1,7 +1,5 @@
 """Lines that Docker, Kubernetes, syslog or the shell have wrapped."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

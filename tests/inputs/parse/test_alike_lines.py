@@ -1,7 +1,5 @@
 """The shortcuts for large logs give what the plain ways give."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pyarrow as pa

@@ -1,7 +1,5 @@
 """Vector clocks of many processes are judged if they fit in memory, and else refused in advance."""
 
-from __future__ import annotations
-
 import json
 import mmap
 import pickle

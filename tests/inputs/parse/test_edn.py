@@ -1,7 +1,5 @@
 """EDN by the examples of its specification, by round trips, and by text that is not EDN."""
 
-from __future__ import annotations
-
 import json
 import math
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The bulk shortcuts of the text readers give what the plain way gives."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from pathlib import Path

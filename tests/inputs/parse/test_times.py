@@ -3,8 +3,6 @@
 `datetime` is the reference.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

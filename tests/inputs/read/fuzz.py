@@ -1,7 +1,5 @@
 """Bytes that no reader may stumble over: random ones, valid files damaged, valid files cut off."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

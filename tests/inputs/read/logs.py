@@ -3,8 +3,6 @@
 To add one, add an entry to `LOGS`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -5,8 +5,6 @@ python -m tests.inputs.read.planted --seeds 20 [--log jepsen-edn] [--keep FOLDER
 It fails if any run passes, or if fewer than nine in ten stay violated.
 """
 
-from __future__ import annotations
-
 import argparse
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Deeply nested input is refused or skipped with a message. It never exhausts the stack."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pyarrow as pa

@@ -1,7 +1,5 @@
 """``--from infer`` gives the verdict that saving the draft and using it gives."""
 
-from __future__ import annotations
-
 import gzip
 from pathlib import Path
 

@@ -2,8 +2,6 @@
 of them accepts.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The same files and settings give the same run in every command and in Python."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

@@ -2,8 +2,6 @@
 observations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from operator import eq, ge, gt, le, lt, ne
 from typing import Any

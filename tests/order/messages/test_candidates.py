@@ -2,8 +2,6 @@
 check says of them.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

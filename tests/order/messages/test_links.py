@@ -1,7 +1,5 @@
 """Links between sends and receives without ids, against the ids and against trying every send."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """Matching without ids: by places on channels that are declared FIFO and reliable."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given

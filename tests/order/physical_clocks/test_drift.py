@@ -1,7 +1,5 @@
 """Bounds on physical clocks, against elimination over all pairs of points."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

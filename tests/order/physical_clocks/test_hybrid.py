@@ -1,7 +1,5 @@
 """Hybrid logical clocks: the paper's algorithm is silent, every other number is found."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

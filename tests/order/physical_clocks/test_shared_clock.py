@@ -2,8 +2,6 @@
 decision.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 from typing import Any

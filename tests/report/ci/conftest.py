@@ -2,8 +2,6 @@
 process.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from contextlib import redirect_stderr, redirect_stdout

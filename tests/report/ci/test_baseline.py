@@ -1,7 +1,5 @@
 """A baseline accepts what it names, and nothing else."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Settings reach the checks, by path; mistakes are told with their line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

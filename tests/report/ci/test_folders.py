@@ -1,7 +1,5 @@
 """Folders and globs: no recording is lost, read twice, or joined with another run."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

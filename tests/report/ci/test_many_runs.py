@@ -1,7 +1,5 @@
 """Many runs are shown in groups, each with one reason and one explained run."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

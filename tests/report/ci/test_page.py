@@ -2,8 +2,6 @@
 docs/reference/configuration.md.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A stuck run is a warning everywhere, and a failure where ``progress`` is required."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Those must always be classified the same way.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from tracekit.trace.trace import SetAside, SetAsides, SkipKind, skip_kind

@@ -1,7 +1,5 @@
 """What `Recorder.raft_state` writes."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

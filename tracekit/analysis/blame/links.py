@@ -6,8 +6,6 @@ Happens-before alone links almost everything in a long run, so it cannot tell a 
 independent bug.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from enum import IntEnum
 from typing import Any

@@ -8,8 +8,6 @@ parts has no happens-before order. There the parts' clock orders the checks, and
 direct link shows that one violation led to another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Any

@@ -28,8 +28,6 @@ For drawing a run, with or without a violation:
     around.py         the elections and faults near a violation
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 Being near it does not make them its cause.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

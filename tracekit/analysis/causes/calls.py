@@ -1,7 +1,5 @@
 """Finds in a violation the read that went wrong, and the write that it missed."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Says what the causes of many violations share: a server, or a fault."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import numpy as np

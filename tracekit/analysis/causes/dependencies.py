@@ -9,8 +9,6 @@ Dependencies come from the witness's own edges, so they are those of the model t
 The order of the two writes comes from the server's own log, so it needs no clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple

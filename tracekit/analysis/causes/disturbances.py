@@ -1,7 +1,5 @@
 """The faults, restarts and elections that lie between a write and the read that missed it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from functools import cached_property
 from typing import NamedTuple

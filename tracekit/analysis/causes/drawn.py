@@ -1,7 +1,5 @@
 """The run as drawn: the checked events, followed by those from the servers' lines and spans."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

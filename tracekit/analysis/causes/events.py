@@ -3,8 +3,6 @@
 It matches them by messages, request ids, update ids, or key and value.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cached_property
 

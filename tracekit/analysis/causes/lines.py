@@ -5,8 +5,6 @@ value, or the id of a message that such a line sends. These lines only explain a
 ever sees them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ file of every node that uses it. Within one file, a server has peers: they run t
 write the same messages, and they send to each other. A logger has its messages to itself.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from functools import cached_property

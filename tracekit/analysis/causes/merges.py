@@ -6,8 +6,6 @@ The write was delivered, but the replica holds another write's value afterwards.
 differs proves nothing, since it may be a sum, a list, a digest or another spelling.
 """
 
-from __future__ import annotations
-
 import json
 from decimal import Decimal, InvalidOperation
 

@@ -1,7 +1,5 @@
 """Says which faults a server suffered just before, during or after one of its responses."""
 
-from __future__ import annotations
-
 from tracekit.analysis.causes.calls import time_at
 from tracekit.analysis.causes.disturbances import STATES, Disturbances
 from tracekit.base.arrays import unique

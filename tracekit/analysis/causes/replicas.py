@@ -7,8 +7,6 @@ after which the value may be another is a ``replica.deliver`` too: without a val
 a key if it may concern any key.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

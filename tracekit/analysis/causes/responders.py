@@ -6,8 +6,6 @@ It uses only `replica.server` and the recorded faults, and says what happened wh
 to what.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

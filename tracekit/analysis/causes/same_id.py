@@ -3,8 +3,6 @@
 Such a line often gives the reason, and is in the log of another service. No check sees it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

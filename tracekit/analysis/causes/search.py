@@ -1,7 +1,5 @@
 """Looks for the causes of a run's violations in all the evidence that it has."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import chain

@@ -3,8 +3,6 @@
 Events, lines of logs and spans all give them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import KW_ONLY
 from typing import Any, Protocol

@@ -3,8 +3,6 @@
 The spans below a call's own, or linked to those, are what servers did for it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cached_property
 from typing import Any

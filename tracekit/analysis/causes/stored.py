@@ -3,8 +3,6 @@
 An excerpt lacks most of the servers' events, so no cause is sought in one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

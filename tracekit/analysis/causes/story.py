@@ -4,8 +4,6 @@ The order comes from the server's own log if that shows the read too. Otherwise 
 clocks, and only if the gap is larger than they may differ and nothing contradicts them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto

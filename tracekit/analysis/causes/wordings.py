@@ -3,8 +3,6 @@
 The result is only drawn, never checked.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Finds the clients' keys and written values in many lines at once."""
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

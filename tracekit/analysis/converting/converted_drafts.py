@@ -5,8 +5,6 @@ does not have. So it is decided before, and stored as an open question. The same
 violation depends on taking all calls of a file for those of one client, or their starts for ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

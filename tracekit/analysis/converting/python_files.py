@@ -1,7 +1,5 @@
 """`read_trace`, `read_traces` and `write_parquet`, which take the sources that `analyze` takes."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

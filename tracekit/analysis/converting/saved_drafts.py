@@ -1,7 +1,5 @@
 """Chooses the mapping that ``convert --infer`` prints."""
 
-from __future__ import annotations
-
 import re
 import tempfile
 import tomllib

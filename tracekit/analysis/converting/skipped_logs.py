@@ -1,7 +1,5 @@
 """Notes the logs of a folder that `convert` skips, since rules and `progress` would read them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tracekit.analysis.ids.reading import is_surely_log

@@ -1,7 +1,5 @@
 """Sorts the rows that wait to be judged by time, and finds out how far all logs have come."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -8,8 +8,6 @@ precede it, or if it stands although the logs' ends are missing.
 A short run never makes a window. At its end it is analyzed whole.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace

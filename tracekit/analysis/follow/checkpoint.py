@@ -10,8 +10,6 @@ been printed since.
 earlier format differs.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

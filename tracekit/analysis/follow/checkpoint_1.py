@@ -6,8 +6,6 @@ That format differs from the next in two ways: it names classes by their import 
 and it identifies the settings by a digest of their `repr`.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

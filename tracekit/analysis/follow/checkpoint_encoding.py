@@ -4,8 +4,6 @@ Decoding builds only the classes that `checkpoint_names` lists. It imports nothi
 that a file names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
 from enum import Enum

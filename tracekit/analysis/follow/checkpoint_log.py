@@ -1,7 +1,5 @@
 """A log as checkpoints store it, with its state spelled out as flags."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import fields
 from typing import Any

@@ -6,8 +6,6 @@ tests/released/test_state_format.py fails if a class that can be stored is missi
 fields change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

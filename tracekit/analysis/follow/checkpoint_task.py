@@ -3,8 +3,6 @@
 A checkpoint is resumed only with the same logs and settings.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """The loop that reads growing logs, has them judged, and tells what it finds."""
 
-from __future__ import annotations
-
 import gc
 import hashlib
 import time

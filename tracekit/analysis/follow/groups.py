@@ -3,8 +3,6 @@
 The checks that share one are judged together, as a group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field, replace

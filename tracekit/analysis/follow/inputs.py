@@ -3,8 +3,6 @@
 This may run in a thread, while earlier rows are judged.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 A long run leaves most of its keys behind, and need not judge those again and again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 

@@ -1,7 +1,5 @@
 """What is known of each growing log, and the run that they make together."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path

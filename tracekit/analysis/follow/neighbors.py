@@ -1,7 +1,5 @@
 """Lists the files around a followed log, to find out where its rotated files are."""
 
-from __future__ import annotations
-
 import os
 import re
 import stat

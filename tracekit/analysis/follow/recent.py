@@ -1,7 +1,5 @@
 """Keeps the last lines and events of a log, to look at them again. None of it is saved."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import replace

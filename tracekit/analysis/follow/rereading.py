@@ -3,8 +3,6 @@
 It keeps the lines, and reads them all again when there are more.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path

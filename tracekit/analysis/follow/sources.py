@@ -1,7 +1,5 @@
 """Reads the new bytes of a growing log: a file that may be rotated, or a pipe."""
 
-from __future__ import annotations
-
 import io
 import os
 import shutil

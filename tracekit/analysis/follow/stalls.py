@@ -5,8 +5,6 @@ suspected, and once events or lines are missing, ``--check progress`` cannot hol
 only if an event shows that its work has moved on.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress

@@ -73,8 +73,6 @@ the code that measures them. Whether a group of checks has given up belongs to i
 large runs use too. A checkpoint stores only each log's `LogState`; the rest starts afresh.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from typing import Any

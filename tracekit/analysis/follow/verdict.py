@@ -1,7 +1,5 @@
 """Judges the rest of a run that is no longer followed, and collects its result."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Checks a run with ``--per``: adds the groups of its ids, and the verdict of each ``--rule``."""
 
-from __future__ import annotations
-
 import fnmatch
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Says what a converted trace lacks of the lines that a rule would have read."""
 
-from __future__ import annotations
-
 import re
 
 from tracekit.base.statements import Key, has_key

@@ -1,7 +1,5 @@
 """Words the violations of a rule, each with the lines of its id."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The lines and spans of a run as columns, sorted by time. A *row* is an index into them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY
 from functools import cached_property

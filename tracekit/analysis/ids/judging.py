@@ -4,8 +4,6 @@ Each form first finds the lines at which the rule seems broken. Then each *doubt
 that the logs do not prove. What is left is violated, and what was taken away is UNKNOWN.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 

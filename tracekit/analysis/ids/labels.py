@@ -6,8 +6,6 @@
 Labels only group the ids. No verdict depends on them.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

@@ -1,7 +1,5 @@
 """What a result says about the ids of ``--per``."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import field
 from typing import Any

@@ -10,8 +10,6 @@ order. As the journal is sorted by time, each question is a count within a range
 With ``--order lines``, the order of a whole file is exact, even if several services share it.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cached_property
 

@@ -6,8 +6,6 @@ Task 7f3a succeeded             belongs to ord-1, since the first line links 7f3
 packed ord-1 with ord-2         belongs to both, and links nothing
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

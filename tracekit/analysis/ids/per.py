@@ -1,7 +1,5 @@
 """Parses ``--per``, and reads the ids that it points at."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

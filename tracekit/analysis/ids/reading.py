@@ -5,8 +5,6 @@ no events here, and is never drafted. It only becomes one of the run's files. So
 that no draft can read.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import replace

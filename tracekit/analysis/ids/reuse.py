@@ -4,8 +4,6 @@ If the tests share a system, ord-1 is one order, which was charged twice. If not
 So the rule is decided both ways, and a verdict stands if the two agree.
 """
 
-from __future__ import annotations
-
 from copy import copy
 
 import numpy as np

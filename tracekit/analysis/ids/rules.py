@@ -1,7 +1,5 @@
 """Parses ``--rule``. The forms are those of Declare, a language of process mining."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from enum import StrEnum

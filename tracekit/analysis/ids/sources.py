@@ -1,7 +1,5 @@
 """Fills a journal from a run's text logs and spans, or else from its events."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Iterator, Sequence

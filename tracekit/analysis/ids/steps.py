@@ -1,7 +1,5 @@
 """Finds the lines that match a rule's step."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import cached_property, partial

@@ -3,8 +3,6 @@
 A group ignores the order of its steps, since those that run in parallel come in any order.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from functools import cached_property

@@ -5,8 +5,6 @@ line too, but it takes the same steps again and again. Where a word stands also 
 it names a place, and in the logger's header it names the writer, unless a key says otherwise.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence

@@ -8,8 +8,6 @@ Both columns are times. But `created_at` is the order's, and by it every step wo
 a column that varies within an id goes first.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -9,8 +9,6 @@ Some cell of such a row holds a delimiter without quotes. The id is in its usual
 can be behind the id, and can be neither the id nor before it.
 """
 
-from __future__ import annotations
-
 import re
 
 import pyarrow as pa

@@ -1,7 +1,5 @@
 """From a scanned run to its result."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from dataclasses import replace

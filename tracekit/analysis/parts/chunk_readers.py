@@ -1,7 +1,5 @@
 """Readers for ranges of a log, which a task can use alone, chunk by chunk, and repeatedly."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ message arrives before it was sent, no chain of messages does either, as long as
 clock goes forward.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -3,8 +3,6 @@
 Workers exchange rows through files, so all that it needs from Dask are retries.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import pickle

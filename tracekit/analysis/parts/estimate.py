@@ -1,7 +1,5 @@
 """Estimates how much memory an analysis takes. The figures are rounded up from the benchmarks."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection
 from pathlib import Path

@@ -3,8 +3,6 @@
 Most ids end with a counter, so they form a few ranges of consecutive numbers.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 lazy import pyarrow.compute as pc

@@ -1,7 +1,5 @@
 """Runs the usual checks on one part."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import KW_ONLY, replace

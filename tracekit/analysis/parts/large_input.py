@@ -4,8 +4,6 @@ Each log is scanned, and its sample stands in for it. `read_runs` then groups an
 samples, and applies what the user declares, exactly as it would with the logs themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace

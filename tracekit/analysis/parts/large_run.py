@@ -1,7 +1,5 @@
 """A run that is read chunk by chunk, and what is decided once for all its parts."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Only the run's sample goes through `tracekit.inputs.read.descriptions.linking.ru
 name that the logs use, so it shows which process each name in a chunk means.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import numpy as np

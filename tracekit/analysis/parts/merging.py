@@ -1,7 +1,5 @@
 """Adds up what the checks found in the parts of a run."""
 
-from __future__ import annotations
-
 import heapq
 import re
 from collections import Counter

@@ -4,8 +4,6 @@ The order only decides how much can be judged. If it is poor, rows refer to othe
 become unknown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 import numpy as np

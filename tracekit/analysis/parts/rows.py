@@ -3,8 +3,6 @@
 Chunks that were read apart may differ in their processes, columns and types.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The examples answer what a run is about, which checks apply, and who records wha
 estimates how many rows a splitter chooses, and how they are spread over time.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -6,8 +6,6 @@ The sample has an example of every process, field and kind of event. It decides 
 which checks apply, which are required, and what the model is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -4,8 +4,6 @@ A check tries its splitters one after another until one decides it. Checks with 
 share a pass over the run, and so do all windowers.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

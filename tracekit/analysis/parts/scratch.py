@@ -3,8 +3,6 @@
 The files are in Arrow's stream format.
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ One round of tasks shuffles the rows into buckets, and another judges a few buck
 Every task may be repeated, and only the places of rows go back to the client.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 

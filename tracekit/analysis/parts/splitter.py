@@ -5,8 +5,6 @@ nothing from its checks. Every splitter is compared with the whole analysis in
 ``tests/analysis/parts``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import KW_ONLY, field
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """What is counted in each chunk of a log, and what follows from that for the log as a whole."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, replace

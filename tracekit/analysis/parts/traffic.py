@@ -6,8 +6,6 @@ by message id settles both. It is made only if a verdict depends on it. A live r
 pass, so its windows remember the ids.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

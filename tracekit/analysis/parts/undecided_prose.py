@@ -4,8 +4,6 @@ Most drafts of prose decide nothing, and a log needs eight times its size to sho
 it in a fixed amount. Their result is kept only if the log itself is to blame for every doubt.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit.analysis import whole

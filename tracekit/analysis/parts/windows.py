@@ -22,8 +22,6 @@ the rows which it drops do not matter to later events. Where it cannot, the resu
 Read `Windows.feed` first, then `_judge`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase

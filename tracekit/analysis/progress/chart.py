@@ -1,7 +1,5 @@
 """Each process's measure over the whole run, in few enough points to draw."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.progress.overdue import Overdue

@@ -1,7 +1,5 @@
 """Adds what is known about progress to a result, and the verdict if ``--check progress`` asks."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

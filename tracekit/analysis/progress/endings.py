@@ -7,8 +7,6 @@ known servers                             their last errors, and a loop
 a lasting loop of errors                  those errors
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 

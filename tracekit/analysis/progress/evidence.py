@@ -1,7 +1,5 @@
 """Chooses the lines that go with a wait, from the processes that take part in it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 

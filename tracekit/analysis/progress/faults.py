@@ -1,7 +1,5 @@
 """The faults that bear on progress: those that last to the end, and the repairs before it."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, concat

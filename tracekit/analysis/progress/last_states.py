@@ -3,8 +3,6 @@
 Such servers fall silent in a stall, so their last states are the best evidence of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any

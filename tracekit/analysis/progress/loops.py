@@ -1,7 +1,5 @@
 """Finds errors and warnings that repeat up to the end of their log."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ If nothing was committed since line 90, then ``n1 commits entry ?`` in line 95 m
 The same text in line 12 cannot be, nor can ``n2 votes for ?`` in any line.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.progress.lines.logs import Logs

@@ -1,7 +1,5 @@
 """What keeps a run that is not stuck from passing ``--check progress``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple

@@ -13,8 +13,6 @@ pauses between some lines keep growing or the wait exceeds `LONG_WAIT_NS`. It al
 latest attempts all failed. A repair does not lift that suspicion; only finished work does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 

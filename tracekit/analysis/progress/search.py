@@ -1,7 +1,5 @@
 """Looks for the one thing that is most worth saying about a run's progress."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

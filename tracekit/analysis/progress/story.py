@@ -1,7 +1,5 @@
 """Tells the story of the waits that are too long. It says only what was observed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from enum import IntEnum
 

@@ -1,7 +1,5 @@
 """The signs of trouble other than overdue work, from a panic down to a failed test."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.progress.faults import Faults

@@ -12,8 +12,6 @@ Checked alone, the second file of a log would take a stale read for its initial 
     violated            anything else   The violation stands.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence

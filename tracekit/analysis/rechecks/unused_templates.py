@@ -3,8 +3,6 @@
 The template may be wrong, so the log may have such events in other words.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -10,8 +10,6 @@ have been there all along. So several orders take turns:
 Each line comes with its count and its times, which lets the reader tell these apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, islice

@@ -4,8 +4,6 @@ Finding shapes is the only work that is done for every line. A *group* keeps its
 and last line, and only those lines are searched for levels, times and words of failure.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import numpy as np

@@ -5,8 +5,6 @@ ones, because the reason is often at a line's end. A very long line loses its lo
 instead, and then its middle.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """What a summary of some logs holds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from enum import StrEnum

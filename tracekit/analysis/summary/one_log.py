@@ -1,7 +1,5 @@
 """Quotes the lines of one log that has been counted."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Finds the few lines of a panic that say what happened, and where."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Summarizes the servers' logs that Jepsen and Maelstrom store beside a history."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from contextlib import suppress

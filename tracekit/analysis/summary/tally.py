@@ -6,8 +6,6 @@
 The heartbeat is the commonest line on both sides, but only the rejection has become frequent.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64

@@ -1,7 +1,5 @@
 """Finds what a tester says about its tests: a test runner, or a script that prints TEST FAILED."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64

@@ -1,7 +1,5 @@
 """Summarizes files that made no run, or none that could be checked."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tells the user which option would decide a required check that is UNKNOWN."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -8,8 +8,6 @@
 A server that has lost its state prints the same lines, and therefore the finding stays.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -5,8 +5,6 @@ tells which checks could use that field. It goes by whole families, and so errs 
 That may cost an answer, whereas too few could leave a wrong verdict standing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple

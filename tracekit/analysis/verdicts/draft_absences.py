@@ -8,8 +8,6 @@ nowhere, a process of the run must name that value. For a step that a process sk
 something unusual at that point.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Shows the way from a draft to ``--line``, for a line that it left out or may have misread."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress

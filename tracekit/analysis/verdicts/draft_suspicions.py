@@ -1,7 +1,5 @@
 """Decides which violations of a drafted log are only suspicions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -6,8 +6,6 @@ the check still prevents a pass. A reason with the fact ``optional`` is about so
 may lack, such as message ids.
 """
 
-from __future__ import annotations
-
 from tracekit.analysis.verdicts.doubts import reads
 from tracekit.base.statements import Statement, Why, code_of, facts_of
 from tracekit.execution import Execution

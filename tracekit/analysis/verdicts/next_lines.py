@@ -1,7 +1,5 @@
 """Names the lines to describe next if a described Raft run shows only the symptom of a bug."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tracekit.inputs.read.language.line import parse_line

@@ -9,8 +9,6 @@ and one that makes all doubtful outcomes unknown finds the violations that are c
 keeps the words, so this works on all files of a run together, and after they have been converted.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -3,8 +3,6 @@
 `weighing.py` explains the idea. Read `try_alternatives` first, then `_reversals`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 

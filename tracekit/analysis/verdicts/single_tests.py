@@ -13,8 +13,6 @@ A subtest may rely on what its parent has set up, and then seem wrong by itself.
 tried first, and its subtests only if it fails too.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Most bugs are rare. A template that marks the wrong number, or has the wrong ver
 every line. So can a real bug, and therefore the finding stays.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

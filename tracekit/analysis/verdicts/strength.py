@@ -3,8 +3,6 @@
 These numbers never change a verdict. `tracekit.report.headline` words them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 

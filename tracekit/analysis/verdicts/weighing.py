@@ -29,8 +29,6 @@ rows that stand for the whole. Read `weigh` first, then `readings.py`. The modul
 does not need are imported late, to keep start-up short.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """What each check means: a Markdown page per family, shown by ``tracekit explain`` and reports."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """The manual's pages, under the names that ``tracekit explain`` gives them."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Finds the pages of the manual that mention a word or a phrase."""
 
-from __future__ import annotations
-
 import math
 import re
 

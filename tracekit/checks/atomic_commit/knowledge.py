@@ -6,8 +6,6 @@ A recorder may leave out a whole sort of event at a process. One recorded event 
 shows that its process records that sort, while having none shows nothing.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique

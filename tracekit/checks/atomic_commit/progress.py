@@ -1,7 +1,5 @@
 """The work of atomic commit: a yes vote is owed a decision."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

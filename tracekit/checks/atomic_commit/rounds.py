@@ -6,8 +6,6 @@ As one transaction, this changes a vote and reverses a decision. As two, it is c
 cannot be told apart by counting, because a process may miss one, so the user has to mark them.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, concat, unique

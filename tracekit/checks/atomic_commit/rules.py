@@ -5,8 +5,6 @@ They follow Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery i
 three-phase commit adds (7.5).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A recording's distributed transactions: who voted, became committable, decided, and told whom."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any

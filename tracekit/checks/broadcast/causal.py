@@ -5,8 +5,6 @@ Only broadcasts and deliveries make one message depend on another. A message tha
 still held back causes nothing.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 

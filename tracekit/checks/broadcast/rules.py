@@ -5,8 +5,6 @@ Cachin, Guerraoui & Rodrigues 2011, "Introduction to Reliable and Secure Distrib
 chapters 3 and 6.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property, partial
 from typing import Any

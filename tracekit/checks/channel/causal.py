@@ -3,8 +3,6 @@
 Schiper, Eggli & Sandoz 1989, "A New Algorithm to Implement Causal Ordering".
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

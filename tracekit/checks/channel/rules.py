@@ -4,8 +4,6 @@ Cachin, Guerraoui & Rodrigues 2011, "Introduction to Reliable and Secure Distrib
 section 2.4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any

@@ -3,8 +3,6 @@
 Channels may do both, so neither is a violation. But one of each leaves the totals equal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

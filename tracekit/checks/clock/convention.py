@@ -1,7 +1,5 @@
 """Infers from a recording which events advance the recorder's clocks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

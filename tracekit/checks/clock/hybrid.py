@@ -3,8 +3,6 @@
 See Kulkarni et al. 2014, "Logical physical clocks".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

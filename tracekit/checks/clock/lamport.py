@@ -13,8 +13,6 @@ messages have no ids: the timestamp that a receive says it got, an order by vect
 (`along_recovered_edges`), or the sends that a receive can belong to (`unmatched`).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

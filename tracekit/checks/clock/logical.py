@@ -3,8 +3,6 @@
 That is judging timestamps, and separating root causes from consequences.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Checks physical clocks against the order of events and against declared bounds."""
 
-from __future__ import annotations
-
 import math
 from itertools import chain, islice, pairwise
 from typing import Any

@@ -3,8 +3,6 @@
 The table shows the timestamps that it follows from, what it should be, and what it is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

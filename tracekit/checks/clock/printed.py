@@ -11,8 +11,6 @@ repeat the previous timestamp, and are otherwise judged like any event.
 A line that shows the clock falling is always judged.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin

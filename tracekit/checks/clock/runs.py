@@ -4,8 +4,6 @@ Clocks begin a new run only if every process starts again, and none records a cr
 Otherwise a process has lost its clock, which is a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -7,8 +7,6 @@ The program stamped each line once. So the line's first event ticks for all of t
 repeat its timestamp.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int8, Int64, concat, order_by

@@ -1,7 +1,5 @@
 """The events with a timestamp, and what lies between each and the previous one at its process."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cached_property
 

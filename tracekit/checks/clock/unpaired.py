@@ -6,8 +6,6 @@ This holds in whatever order messages arrive, and if some are lost. A message th
 could explain a shortfall, unless the run declares that none does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -14,8 +14,6 @@ may count events that were not logged, but nothing explains one that is too low.
 receive is unknown, `check_contradictions` compares the vectors of different processes instead.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cached_property
 from typing import Any

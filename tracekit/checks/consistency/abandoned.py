@@ -3,8 +3,6 @@
 See `tracekit.history.timeouts`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tracekit.base.statements import Assumed, Statement, Why

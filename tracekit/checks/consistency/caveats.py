@@ -1,7 +1,5 @@
 """Says which single missing line, or which clock difference, would explain each violation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Registers a check of client operations, and applies what all share: gaps, clocks and caveats."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial, wraps

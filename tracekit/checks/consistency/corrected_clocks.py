@@ -10,8 +10,6 @@ error could reverse it:
   ordered.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

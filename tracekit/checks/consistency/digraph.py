@@ -1,7 +1,5 @@
 """Adjacency arrays and topological orders of graphs that are given as arrays of edges."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

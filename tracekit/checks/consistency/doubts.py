@@ -11,8 +11,6 @@ A verdict of HOLDS is in doubt only if rows were skipped that may be operations.
 what is missing come from `tracekit.checks.rules.gaps`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property

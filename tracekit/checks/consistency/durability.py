@@ -8,8 +8,6 @@ workload total-queue promises the same of a queue that is drained. `tracekit.che
 registers the check, and judges other objects.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

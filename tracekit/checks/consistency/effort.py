@@ -4,8 +4,6 @@ Work is estimated from sizes and counted in steps. The same history therefore ge
 however busy the machine is.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

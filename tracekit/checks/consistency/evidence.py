@@ -5,8 +5,6 @@ reader needs both: the update that a response lacks, or the failed one whose val
 added sentence is a fact of the history.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 A check that could not have failed does not pass.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64

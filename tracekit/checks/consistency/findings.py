@@ -4,8 +4,6 @@ Operations are identified by their index in ``execution.operations``, so the fin
 methods can be merged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field, replace
 from typing import Any

@@ -3,8 +3,6 @@
 An operation is always identified by its index in ``execution.operations``.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

@@ -11,8 +11,6 @@ write of it began::
 `tracekit.checks.isolation.initial` applies the same rules to transactions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

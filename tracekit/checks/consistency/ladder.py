@@ -5,8 +5,6 @@ holds, so does everything that it implies. If it is violated, so is everything t
 table describes the variants that our checks decide.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import cache
 

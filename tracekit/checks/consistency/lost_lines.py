@@ -1,7 +1,5 @@
 """Finds how early the operations can have begun whose lines a log is known to have lost."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, order_by

@@ -1,7 +1,5 @@
 """Counts a read or cas that failed with Maelstrom's ``key-does-not-exist`` as a read of nil."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

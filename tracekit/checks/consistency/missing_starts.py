@@ -8,8 +8,6 @@ more orders. So a rule holds if it does with the shortest calls, and it is viola
 with the longest. A call that began before the log is different: it is known to be long.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

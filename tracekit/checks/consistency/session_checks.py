@@ -8,8 +8,6 @@ To pass, it needs a write for each of them: from a guess, or else from the searc
 Likewise, a cas without a response is first treated as a plain write, and to pass it needs its read.
 """
 
-from __future__ import annotations
-
 import importlib
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Each client's reads and writes in program order, and how findings about them become a result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, field, replace
 from functools import partial

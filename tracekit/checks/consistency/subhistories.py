@@ -5,8 +5,6 @@ Linearizability is local: a history is linearizable if every subhistory is (Herl
     an object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 A run has one such violation, even if it is checked in parts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

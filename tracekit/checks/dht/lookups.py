@@ -14,8 +14,6 @@ A suspect result blocks a pass. It is a violation only if the ring had been stab
 the run says that it needs to settle.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat

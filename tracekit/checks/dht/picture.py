@@ -1,7 +1,5 @@
 """Pictures the ring at each step of a violation: nodes, successors, and who holds the key."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ That is when nodes were on the ring, and who holds which keys.
 In this package, "position" means a position on the ring. An index into the timeline is `at`.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import KW_ONLY, replace
 from functools import cached_property

@@ -5,8 +5,6 @@ Peer-to-Peer Lookup Protocol for Internet Applications"; Zave 2017, "Reasoning a
 Spaces: How to Make Chord Correct".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The wording and the witness of each violation of a hash table's rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from tracekit.base.arrays import Int64

@@ -1,7 +1,5 @@
 """Collects a history's writes and final reads, in one form for operations and transactions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import KW_ONLY
 from enum import Enum, auto

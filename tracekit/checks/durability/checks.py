@@ -3,8 +3,6 @@
 That code is imported only if it is needed.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from tracekit.base.statements import Statement, Why

@@ -4,8 +4,6 @@ A write is *missing* if nothing explains why the final reads of its key lack it.
 was acknowledged before all of them started. Only a write that is both was lost.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin

@@ -1,7 +1,5 @@
 """Recognizes the histories in which final reads or last states can show that a write was lost."""
 
-from __future__ import annotations
-
 from tracekit.checks.consistency.convergence.final_reads import SETTLE, has_marks
 from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.execution import Execution

@@ -8,8 +8,6 @@ kinds. The calls and the value tell a key's kind. A key whose value does not fit
 a counter that is printed with its bookkeeping, is not judged.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Gives one verdict on all acknowledged writes of a run, with one lost write as proof."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 The code in `verdicts` is imported only if there are transactions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Set
 from dataclasses import replace
 

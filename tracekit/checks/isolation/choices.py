@@ -3,8 +3,6 @@
 With a graph, they form a polygraph (Papadimitriou 1979).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

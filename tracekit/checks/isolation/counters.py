@@ -4,8 +4,6 @@ A read shows a sum but not which increments it includes, so only the search for 
 it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

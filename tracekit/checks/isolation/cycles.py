@@ -17,8 +17,6 @@ back in time, finds the shortest path from its head to its tail, and reports G2-
 serializability.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Codes for the names, keys and values of steps."""
 
-from __future__ import annotations
-
 import json
 import re
 from functools import cached_property

@@ -3,8 +3,6 @@
 Transactions are named T1, T2, ... in the order in which they are listed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

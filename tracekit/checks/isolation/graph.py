@@ -1,7 +1,5 @@
 """The graph of dependencies between transactions, with its topological orders, paths and cycles."""
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import Any
 

@@ -26,8 +26,6 @@ Read `initial_state` first, and then `_first_reads`. `tracekit.checks.consistenc
 same rules for operations outside transactions.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique

@@ -5,8 +5,6 @@ transaction precedes another, the version of a key that the first left behind is
 version that the second found. Reads show versions as well as writes do.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by, unique

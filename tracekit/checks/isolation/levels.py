@@ -1,7 +1,5 @@
 """The isolation levels, and what each demands."""
 
-from __future__ import annotations
-
 from tracekit.base.immutable import immutable_value
 
 

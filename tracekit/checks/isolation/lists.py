@@ -4,8 +4,6 @@ Every read is a prefix of the longest one, which gives the version order (Kingsb
 4).
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import numpy as np

@@ -3,8 +3,6 @@
 A read saw a write of its value, but the version order is not recorded and must be searched for.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import chain

@@ -3,8 +3,6 @@
 A step is identified by its index in `Transactions.steps`.
 """
 
-from __future__ import annotations
-
 from dataclasses import field
 from enum import IntEnum
 from typing import Any

@@ -3,8 +3,6 @@
 `kernels.isolation.polygraph` describes the search.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int32, Int64, inverse_permutation, order_by

@@ -1,7 +1,5 @@
 """Replays the transactions in a given order, and says what each wrong read would need changed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain
 

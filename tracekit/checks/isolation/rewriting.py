@@ -5,8 +5,6 @@ of a set becomes a register of its own, and a read of the set reads them all. Sc
 `scans`.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import defaultdict
 from collections.abc import Callable, Iterable

@@ -24,8 +24,6 @@ Keys and values are integer codes from `Transactions`. A *step* is one operation
 and `at` is its index. Read `Scans._expand_scan` first.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from functools import cache

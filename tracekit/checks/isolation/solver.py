@@ -3,8 +3,6 @@
 The solver learns about a cycle after creating it.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from pysat.formula import IDPool
 from pysat.solvers import Minicard

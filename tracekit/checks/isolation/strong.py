@@ -8,8 +8,6 @@ every two writes of a key. A level holds only if a replay succeeds, never merely
 could be inferred.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, concat, order_by, unique

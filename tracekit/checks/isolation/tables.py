@@ -3,8 +3,6 @@
 Their columns have 32 bits, so a product of two columns needs `paired`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Self
 

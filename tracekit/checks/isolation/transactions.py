@@ -1,7 +1,5 @@
 """The recorded transactions as columns: their outcomes, sessions, times and micro-operations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Decides one level: anomalies of single steps, then cycles, then the search for a commit order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import chain, islice

@@ -19,8 +19,6 @@ levels deal with the rest. Some reads are wrong under any answer, such as one of
 wrote. Those are the `anomalies`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import cached_property
 

@@ -15,8 +15,6 @@ causal, it has also seen T2, through T3. T4 reads x from T1, so T2 must commit b
 order says the opposite, which closes a cycle.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cached_property
 from typing import Any

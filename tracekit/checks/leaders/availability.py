@@ -15,8 +15,6 @@ The first gap above has neither. The outage begins with the first trouble. If th
 after that, the trouble may have been one follower's own, and the logs give only bounds.
 """
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """`timing.leaders`: who led when, the periods without a leader, and the elections that failed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import islice

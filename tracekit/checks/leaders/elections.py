@@ -1,7 +1,5 @@
 """The elections that produced no leader, and what the recording shows about why."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize

@@ -16,8 +16,6 @@ a leader. The verdict rests on the signs after the last sign of service. If they
 service nor a wait, `find_doubt` says why the run must not pass.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

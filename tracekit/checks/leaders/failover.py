@@ -1,7 +1,5 @@
 """Measures each change of leader: how long it took, and how long no client was served."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The work of elections: a server that waits for a leader, or cannot serve, is owed service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """The periods in which each leader led."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import numpy as np

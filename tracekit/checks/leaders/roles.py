@@ -3,8 +3,6 @@
 The other modules then need not know the protocol.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import KW_ONLY, field
 

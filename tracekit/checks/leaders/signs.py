@@ -1,7 +1,5 @@
 """The events that show what state a server is in. They come from its role and its own words."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 import numpy as np

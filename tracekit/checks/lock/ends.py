@@ -1,7 +1,5 @@
 """When holdings end: at an event, or when a lease runs out by its recording process's clock."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, replace
 
 import numpy as np

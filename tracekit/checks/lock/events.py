@@ -1,7 +1,5 @@
 """Who holds which lock, as recorded by the lock service or the holders, or as client operations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import KW_ONLY
 from functools import cached_property

@@ -4,8 +4,6 @@ Patroni with Citus is such a system. Processes that lack one lock agree on its h
 of the time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Holdings: who held which lock, from which event, and until when."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, replace
 from functools import cached_property
 

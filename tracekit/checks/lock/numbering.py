@@ -1,7 +1,5 @@
 """Numbers that must only grow: the fencing tokens and timestamps of grants and writes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

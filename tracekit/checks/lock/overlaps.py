@@ -1,7 +1,5 @@
 """Which holdings of a lock overlap, and which overlaps unrecorded events may explain."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, unique

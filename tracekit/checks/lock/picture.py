@@ -1,7 +1,5 @@
 """Pictures a lock violation: who held the lock and when, by the clock that the check uses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The work of locks: a request is owed its grant, and a cycle of waits is a deadlock."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Releases of locks, and whether the holder made them."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY
 
 import numpy as np

@@ -3,8 +3,6 @@
 ``docs/reference/checks/lock.md`` explains them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

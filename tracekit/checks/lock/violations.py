@@ -1,7 +1,5 @@
 """The wording and the witness of each violation of a lock's rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from tracekit.base.words import duration

@@ -5,8 +5,6 @@ definition of a lost record follows Jepsen's Kafka workload, from its analysis o
 (2022).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property

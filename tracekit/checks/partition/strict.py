@@ -3,8 +3,6 @@
 They apply only if a run claims them. ``--check`` also runs one that it names in full.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

@@ -5,8 +5,6 @@ them: 1.9, 1.10 and 2.1 become 0, 2 and 4. No two codes are consecutive, because
 ballot may lie between any two pairs.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from itertools import groupby

@@ -7,8 +7,6 @@ value lies among those acceptances. If the value had appeared under a later ball
 proposal would have broken the same rule.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, concat, order_by

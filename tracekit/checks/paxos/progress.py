@@ -1,7 +1,5 @@
 """The work of Paxos: a ballot is owed a chosen value, or a leader if it is for all instances."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What an acceptor had promised when it accepted a proposal or made another promise."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

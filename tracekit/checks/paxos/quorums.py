@@ -1,7 +1,5 @@
 """Whether a majority of the acceptors had promised a ballot, or accepted a value, in time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -3,8 +3,6 @@
 ``docs/reference/checks/paxos.md`` explains them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -5,8 +5,6 @@ stay undecided, which blocks no pass. But if a value is learned when one of five
 printed that it accepts it, the run must not pass.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -18,8 +18,6 @@ absence of a step must first ask which processes would have recorded it (`record
 of this file).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property

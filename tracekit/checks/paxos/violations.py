@@ -1,7 +1,5 @@
 """The wording and the witness of each violation of Paxos."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin

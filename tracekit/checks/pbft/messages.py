@@ -1,7 +1,5 @@
 """PBFT's signed messages in a recording, the number of replicas, and which are Byzantine."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, replace
 from functools import cached_property

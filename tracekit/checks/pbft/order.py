@@ -1,7 +1,5 @@
 """The rule that a replica executes each request once, in the order of sequence numbers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The work of PBFT: a request that reaches a replica is owed its execution."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -3,8 +3,6 @@
 ``docs/reference/checks/pbft.md`` explains them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

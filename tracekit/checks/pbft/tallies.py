@@ -8,8 +8,6 @@ If two lines share neither a sequence number nor a digest, each sender's k-th vo
 for the k-th request. That is a guess, so it can block a pass but proves nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import product

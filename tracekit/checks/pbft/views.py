@@ -1,7 +1,5 @@
 """View changes in PBFT (Castro & Liskov 1999, 4.4): what a new view must keep."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

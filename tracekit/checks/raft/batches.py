@@ -6,8 +6,6 @@ falls apart if its groups turn out to differ in another way. A batch of one grou
 so only that one can describe a violation.
 """
 
-from __future__ import annotations
-
 import heapq
 import re
 from collections.abc import Callable, Iterator

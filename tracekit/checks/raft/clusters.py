@@ -8,8 +8,6 @@ checked separately. After a weak one, a violation that needs both clusters is UN
 One server that starts again without its state is no sign.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import pairwise

@@ -6,8 +6,6 @@ the logs have, but at another index. Even that proves no violation: some program
 commands differently from the entries.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 

@@ -1,7 +1,5 @@
 """The consequences, actual or possible, of committing an entry against the rules."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import isin

@@ -8,8 +8,6 @@ A violation that follows in spite of unseen events stands. Any other is only sus
 user declares the run complete.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cached_property

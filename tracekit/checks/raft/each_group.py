@@ -5,8 +5,6 @@ undecided cases. Whatever has to be put into words, a violation or a new reason,
 of a single group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import wraps

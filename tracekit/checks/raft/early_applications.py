@@ -3,8 +3,6 @@
 This needs every state of every server in one order, which state lines give.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.words import listed

@@ -3,8 +3,6 @@
 Each has its own terms, votes and log, so rules judge it on its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

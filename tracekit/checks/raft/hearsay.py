@@ -1,7 +1,5 @@
 """Leaders that are known because another process names them."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

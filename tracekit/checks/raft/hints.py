@@ -3,8 +3,6 @@
 Only those are examined.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace

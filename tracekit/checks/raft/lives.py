@@ -5,8 +5,6 @@ A new life begins where the server loses its state or its cluster id.
 A life never spans two clusters, so `clusters` has only to sort whole lives.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping

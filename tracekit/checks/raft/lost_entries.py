@@ -11,8 +11,6 @@ one. A term that is carried over from an earlier row does not, if the server may
 unseen. In a described run, the limit is then the latest leader that it may have followed.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

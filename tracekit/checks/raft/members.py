@@ -29,8 +29,6 @@ in the tree that all logs share (`logs.tree`), whose `ROOT` is the empty log.
 Read `Members.quorum` and `_majorities` first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ change. So its position can show that a server acted in time, but does not by it
 acted too late.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Pictures of Raft violations: every server's log at each step, or the votes of a term."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from typing import Any

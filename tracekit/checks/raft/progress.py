@@ -1,7 +1,5 @@
 """The work of Raft's log: a proposed entry is committed, and each running server applies it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property

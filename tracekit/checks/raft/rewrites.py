@@ -1,7 +1,5 @@
 """Finds the appends that belong to a truncation, since programs log them in separate lines."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat

@@ -4,8 +4,6 @@ Other messages say nothing about when a vote reached its candidate. So a vote co
 quorum unless the recording puts it after the election.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

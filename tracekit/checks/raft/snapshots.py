@@ -17,8 +17,6 @@ A snapshot must also agree with the logs about the term of its last entry (`last
 not take a server back to an earlier state (`progress_beyond`).
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64

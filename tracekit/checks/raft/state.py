@@ -26,8 +26,6 @@ Read `ServerStates.term`, `role` and `vote` first. `leaders` and `applied` list 
 and who applied what. The replicated logs are rebuilt in `logs`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Chooses the Raft groups that may still owe work when a run ends."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

@@ -3,8 +3,6 @@
 Each part is computed when a rule first needs it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property

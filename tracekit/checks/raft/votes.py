@@ -23,8 +23,6 @@ match in `b`, and ``first(*columns)`` keeps one row per key. A run is *described
 line templates, so that whole sorts of lines may be missing. Read `recorded_votes` first.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by

@@ -5,8 +5,6 @@ that child began, and so on (Zhang et al. 2022, "CRISP: Critical Path Analysis o
 Microservice Architectures", USENIX ATC).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from tracekit.base.immutable import immutable_value

@@ -1,7 +1,5 @@
 """Finds the producers' spans whose message no consumer took, or one service took repeatedly."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, unique

@@ -1,7 +1,5 @@
 """Requests as their spans record them: who called whom, how long it took, and what failed."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

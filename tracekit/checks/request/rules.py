@@ -1,7 +1,5 @@
 """What an operator asks about requests: which were slow or failed and why, and what was odd."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from functools import wraps

@@ -1,7 +1,5 @@
 """Pictures one request: the spans on its critical path, when each was on it, and its own time."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import numpy as np

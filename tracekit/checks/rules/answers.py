@@ -5,8 +5,6 @@ and a majority answers like its median voter. A rule is therefore written once, 
 exactly where something that the recording lacks could decide it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

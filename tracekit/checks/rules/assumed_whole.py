@@ -11,8 +11,6 @@ line. So a rule says which part of a log it relies on:
 - For what it never did, it asks for `AssumedWhole.processes`.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """The work of every history: a client's call is owed a definite response."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

@@ -14,8 +14,6 @@ What a message follows is a prefix of each sender's messages. So it is enough to
 receiver and each such prefix, the last delivery in it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

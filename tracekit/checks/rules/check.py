@@ -1,7 +1,5 @@
 """What a check is, and the decorator that registers one."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Relations of facts taken from events. A protocol's rule is a query over one or two of them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields
 from functools import cached_property

@@ -3,8 +3,6 @@
 For missing events, see `tracekit.checks.rules.gaps`.
 """
 
-from __future__ import annotations
-
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.trace.building.assemble import describe, fits

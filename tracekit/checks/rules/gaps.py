@@ -30,8 +30,6 @@ facts about the whole, including a *sample* with every sort of event at every pr
 Read `DeclaredWhole.why_missing` first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property

@@ -7,8 +7,6 @@ applied to the result of every rule, which therefore need not report them. The v
 fields each event must have.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase

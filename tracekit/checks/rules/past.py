@@ -18,8 +18,6 @@ missing and falls back on the recorder's order, which gives YES for both a and b
 `index` either, both are NO, and `Past.assuming_whole` turns that into MAYBE.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cached_property
 from itertools import pairwise

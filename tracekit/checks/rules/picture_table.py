@@ -1,7 +1,5 @@
 """Pictures a violation as a table of what each process sent, received or did."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Steps that the declarations of work share. Events are given as rows of the trace."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, unique

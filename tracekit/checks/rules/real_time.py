@@ -1,7 +1,5 @@
 """Which of two events of a timeline certainly came first in real time."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, unique

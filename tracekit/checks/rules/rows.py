@@ -1,7 +1,5 @@
 """A view of a trace in file order, for checks that scan all of a long recording without sorting."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import cached_property
 from typing import Any

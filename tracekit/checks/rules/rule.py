@@ -5,8 +5,6 @@ file handles what all rules share: missing fields, events that lack one, skipped
 `seq`, undecided cases, and how many violations to describe.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field, replace
 from functools import wraps

@@ -12,8 +12,6 @@ process is the same as if its section stood alone. Two things need care:
 An ordinary trace is one section.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import Any

@@ -30,8 +30,6 @@ and turns positions back into events for a report. Each *family* of checks, such
 subclass, which is called its *view* of the trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Builds the witness of a violation: a few events, causes first, and the edges that link them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise
 from typing import Any

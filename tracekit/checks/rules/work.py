@@ -5,8 +5,6 @@ A family does that in a module ``progress.py``, with a function ``find_work(exec
 of the trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import field
 

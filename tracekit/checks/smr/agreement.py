@@ -1,7 +1,5 @@
 """The rules that replicas agree on the command and on the state at each index."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

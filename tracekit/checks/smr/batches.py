@@ -8,8 +8,6 @@ batches: the index grows by the length of a list, or it jumps in lines that only
 replica has come. Either sign withholds an accusation, and never makes one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import KW_ONLY

@@ -1,7 +1,5 @@
 """The rule that a client's request takes effect only once."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64

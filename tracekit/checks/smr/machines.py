@@ -16,8 +16,6 @@ seem to apply index 1 of A twice. With it, a rule can compare each step with the
 need not know about processes at all. An unknown index is -1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, replace
 from functools import cached_property, partial

@@ -1,7 +1,5 @@
 """The rule that each replica applies the commands in order."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -6,8 +6,6 @@ Amounts are added as whole units, such as cents. But a program may round what it
 shares of 100 read 33.33 each. So a difference that rounding can explain decides nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 

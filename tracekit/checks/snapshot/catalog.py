@@ -1,7 +1,5 @@
 """Lists a run's snapshots, and splits the checks' verdicts into one for each snapshot."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import Any

@@ -28,8 +28,6 @@ Read `marker_sending_rule` first. Section numbers refer to Chandy & Lamport 1985
 snapshots: determining global states of distributed systems".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

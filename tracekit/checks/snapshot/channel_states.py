@@ -27,8 +27,6 @@ and channel, with the positions of the events about it. `forbid` reports the row
 and leaves those under `doubt` undecided.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

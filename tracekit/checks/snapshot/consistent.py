@@ -24,8 +24,6 @@ This file combines the tests; read `judge_results` first. `r` holds the recorded
 snapshot and process, and `s` holds all events. An event is given by its position, or `UNRECORDED`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

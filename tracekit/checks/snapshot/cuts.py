@@ -25,8 +25,6 @@ process, or `UNRECORDED`, which is greater than any position. `s` holds all even
 receipt without a known send, and a *reported* state is logged by a collector, not by its owner.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -3,8 +3,6 @@
 This covers its consistency, its total and its certificate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any

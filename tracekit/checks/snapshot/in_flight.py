@@ -18,8 +18,6 @@ Read `judge_channels` first. `c` has one row for each channel state, which may b
 state for all channels to a process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ red afterward. Snapshots and colors are numbered: a message is red for every sna
 color.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -3,8 +3,6 @@
 The messages that cross its cut are shown alongside.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

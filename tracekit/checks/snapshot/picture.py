@@ -1,7 +1,5 @@
 """Pictures a snapshot: its cut, and the events that recorded its states."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, concat

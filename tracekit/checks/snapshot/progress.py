@@ -1,7 +1,5 @@
 """The work of a snapshot with markers: its first step is owed all its records and markers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Reads the snapshots in a recording, and the computation whose states they record."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, NamedTuple

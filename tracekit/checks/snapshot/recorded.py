@@ -1,7 +1,5 @@
 """What each snapshot recorded, whatever the algorithm: tables of states and of channel states."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

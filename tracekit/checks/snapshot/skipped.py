@@ -1,7 +1,5 @@
 """Tells a step of a snapshot that was skipped from one that the end of the log cut off."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Whether snapshots add up, whatever the algorithm, and although some parts may be missing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """The relations that snapshot rules query, and which messages crossed a cut between processes."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import numpy as np

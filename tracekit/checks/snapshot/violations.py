@@ -1,7 +1,5 @@
 """Helpers that state a rule about the channels of a snapshot and describe its violations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal
 

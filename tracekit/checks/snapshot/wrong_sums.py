@@ -4,8 +4,6 @@ A sum does not say which of its parts is wrong. A state is blamed only if its pr
 show that it held another amount.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What a watch's events say about a change: its type, its value, and the key's previous state."""
 
-from __future__ import annotations
-
 import json
 from bisect import bisect_left
 from functools import cached_property, partial

@@ -3,8 +3,6 @@
 etcd's API guarantees call these unique, ordered, atomic, reliable, resumable and bookmarkable.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Mapping, Sequence
 from functools import cached_property, partial

@@ -3,8 +3,6 @@
 There is one for each module here, for each of `tracekit.record.systems`, and for ``file.py:NAME``.
 """
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 

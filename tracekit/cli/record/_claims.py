@@ -1,7 +1,5 @@
 """What a recording claims about its store, so that a later analysis needs no options."""
 
-from __future__ import annotations
-
 from tracekit.checks.consistency import ladder
 from tracekit.checks.durability.checks import NAME as DURABILITY
 from tracekit.checks.durability.losses import WEAK_MODELS

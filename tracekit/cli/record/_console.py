@@ -1,7 +1,5 @@
 """What recording commands share: running commentary, signals, and the analysis at the end."""
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

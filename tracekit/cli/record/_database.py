@@ -1,7 +1,5 @@
 """The command that runs transactions, the same for every database."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

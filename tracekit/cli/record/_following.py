@@ -1,7 +1,5 @@
 """tracekit record --follow: judges the history in a thread while it is recorded."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress

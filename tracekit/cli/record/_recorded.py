@@ -1,7 +1,5 @@
 """Makes one recording with commentary, and saves it however it ends."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Records one run, or one seed after another until a run is violated."""
 
-from __future__ import annotations
-
 import io
 import secrets
 import sys

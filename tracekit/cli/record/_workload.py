@@ -1,7 +1,5 @@
 """The command that runs a workload, the same for every system."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """tracekit record demo"""
 
-from __future__ import annotations
-
 import importlib
 from pathlib import Path
 

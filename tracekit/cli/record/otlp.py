@@ -1,7 +1,5 @@
 """tracekit record otlp"""
 
-from __future__ import annotations
-
 import math
 import time
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """tracekit record raft"""
 
-from __future__ import annotations
-
 from importlib.resources import files
 
 import click

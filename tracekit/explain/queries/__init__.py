@@ -3,8 +3,6 @@
 ``views.py`` and ``lines.py`` have the views, and ``order.py`` the functions. See docs/reference/sql.md.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The view `lines`: every line of some text logs, whether or not it gave an event."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

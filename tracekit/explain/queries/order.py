@@ -4,8 +4,6 @@ They return NULL where the recording contradicts itself, lacks a clock, or does 
 receive belongs to.
 """
 
-from __future__ import annotations
-
 import threading
 from typing import Any
 

@@ -3,8 +3,6 @@
 Every run has all of them; what it did not record is NULL.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

@@ -6,8 +6,6 @@ Equal ones stay equal, and orders stay.
 it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import math

@@ -3,8 +3,6 @@
 Only what tracekit itself defines is kept, so an unknown column cannot leak anything.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Chooses a violation of a run, and builds and writes its excerpt."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterator, Sequence

@@ -3,8 +3,6 @@
 One that does makes a large run small at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

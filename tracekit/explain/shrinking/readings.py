@@ -3,8 +3,6 @@
 Their order stays.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Removes events while the violation stays, by delta debugging."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import KW_ONLY, dataclass
 

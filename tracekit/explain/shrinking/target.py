@@ -1,7 +1,5 @@
 """The violation that an excerpt must keep, and the test of whether some events still show it."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 That is a finding that ends at it, or else the strongest model that holds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import cached_property, partial

@@ -1,7 +1,5 @@
 """What an explanation consists of, and the phrases that all models share."""
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from functools import cache

@@ -1,7 +1,5 @@
 """Explains an operation by its position in a linearization."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import dataclass, field

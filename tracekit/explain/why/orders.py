@@ -3,8 +3,6 @@
 Each is replayed against the model before anything is said about it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Explains a read by the certificate of a consistency model that ignores real time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Any

@@ -1,7 +1,5 @@
 """Explains the reads of a transaction by the commit order of an isolation level that holds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

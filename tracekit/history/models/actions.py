@@ -1,7 +1,5 @@
 """The integer encoding of operations, which is all a search needs of a history and its model."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, field
 from typing import Protocol

@@ -1,7 +1,5 @@
 """A time limit for users' code, since a model's step function may loop forever."""
 
-from __future__ import annotations
-
 import signal
 import threading
 import time

@@ -4,8 +4,6 @@ An operation may take effect if the value satisfies its guard. It then keeps the
 or appends to it. `assignments_of` encodes this for whole columns at once.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Chooses a history's model: requested by the user, declared by the run, or inferred from calls."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 Both store text, so the number 5 and the string "5" are the same value.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import partial

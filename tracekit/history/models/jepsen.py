@@ -3,8 +3,6 @@
 None needs its own checker: each is a model plus one required check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from tracekit.base.immutable import public_value

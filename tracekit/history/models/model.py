@@ -3,8 +3,6 @@
 Each is a pure step function over states, or guarded assignments to one value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import KW_ONLY, field
 from typing import Any, Final

@@ -6,8 +6,6 @@ Members of containers are compared as JSON values, so 1, true and 1.0 are three 
 (see `_member`).
 """
 
-from __future__ import annotations
-
 import bisect
 from collections.abc import Iterable, Mapping
 from functools import cache, partial

@@ -7,8 +7,6 @@ no. Every function here takes the codes of one column of `Values`, and a mask of
 calls of one function.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import numpy as np

@@ -3,8 +3,6 @@
 It discovers the model's states as a search needs them.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import nullcontext

@@ -3,8 +3,6 @@
 A history may have millions, so they stay in Arrow's buffers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import chain
 

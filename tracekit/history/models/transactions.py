@@ -3,8 +3,6 @@
 The isolation checks judge them, so they only carry options about the store.
 """
 
-from __future__ import annotations
-
 from tracekit.history.models.model import Model
 
 OPTIONS = {

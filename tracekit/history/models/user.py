@@ -3,8 +3,6 @@
 Each is a class or an object with an initial state and a step function.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from pathlib import Path
 from typing import Any

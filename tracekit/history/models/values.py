@@ -1,7 +1,5 @@
 """Encodes the values of operations as small integers, and decodes them for step functions."""
 
-from __future__ import annotations
-
 import bisect
 import itertools
 import json

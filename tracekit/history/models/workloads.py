@@ -3,8 +3,6 @@
 These are a bag of jobs, unique ids, and accounts with a fixed total.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Mapping
 from typing import Any

@@ -4,8 +4,6 @@ Each log has been unwrapped on its own, so one that starts after midnight is a d
 starts before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

@@ -6,8 +6,6 @@ numbering must fit too. Files with any other names are put together if their con
 they are one log.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Decides which described logs are one run."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence

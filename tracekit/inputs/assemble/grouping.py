@@ -1,7 +1,5 @@
 """Which logs belong to the same run, when the user has not said."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Finishes a described run, once all its logs have been joined."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tracekit.inputs.assemble.thread_order import in_vector_order

@@ -4,8 +4,6 @@
 so would ``n1/raft.log`` and ``n2/raft.log``. Only names that collide are changed.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence

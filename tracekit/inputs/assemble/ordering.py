@@ -3,8 +3,6 @@
 If its reader has given a log no times, they may still be in a column or in the text of its lines.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial

@@ -5,8 +5,6 @@ counter. Tests that ran back to back are a series too, so only `is_one_log` prov
 `tracekit.analysis.rechecks.continuations` settles the rest.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right, insort
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence

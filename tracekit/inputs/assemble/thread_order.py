@@ -3,8 +3,6 @@
 Threads tick under a lock, but often log after they have released it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

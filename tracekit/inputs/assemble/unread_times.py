@@ -1,7 +1,5 @@
 """Finds the times that a reader has left in a table's further columns, or in the text of lines."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -12,8 +12,6 @@ wrapper's are used only if the program's are missing or too coarse, and to notic
 write theirs in different zones. Start with `in_wrapper_order`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

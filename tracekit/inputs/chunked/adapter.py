@@ -1,7 +1,5 @@
 """What reading in chunks must know about a format."""
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Chooses a log's format from its start, as `read_traces` would, and finds the adapter for it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -6,8 +6,6 @@ What a reader decides for a whole file, such as a column's type or whether value
 on the sorts of lines that the file has. So an example of each sort stands for the rest.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Collection, Iterator, Mapping

@@ -3,8 +3,6 @@
 The chunks are unlinked, like the whole log.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from pathlib import Path

@@ -4,8 +4,6 @@ The start of a history shows whether it is an excerpt and what the store held. T
 on its first lines.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import cached_property, partial

@@ -5,8 +5,6 @@ except that their times, captions and headings show where one log ends and anoth
 (`tracekit.inputs.read.mappings.servers`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial

@@ -1,7 +1,5 @@
 """Logs that are read with a mapping, in chunks."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """tracekit's own JSON Lines and CSV, in chunks."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The text that a reader is given: some earlier lines of a log, and then new ones."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

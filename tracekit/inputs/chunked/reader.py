@@ -1,7 +1,5 @@
 """Splits the bytes of a log into raw chunks of whole records, as they arrive."""
 
-from __future__ import annotations
-
 import json
 from codecs import BOM_UTF8
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Turns one log's raw chunks into chunks, and carries over what each needs from earlier ones."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterable, Mapping

@@ -3,8 +3,6 @@
 The sum has a bounded size.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import asdict, replace

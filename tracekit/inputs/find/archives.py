@@ -1,7 +1,5 @@
 """Presents tar and zip archives as folders, and pipes as files."""
 
-from __future__ import annotations
-
 import io
 import re
 import sys

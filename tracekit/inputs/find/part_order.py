@@ -4,8 +4,6 @@ If a replica applies `index` 3 before 2, sorting by that column erases the bug. 
 only if it has no other role, and otherwise a time interleaves the parts without reordering them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

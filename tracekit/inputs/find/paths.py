@@ -1,7 +1,5 @@
 """Expands folders, archives and globs into files, and matches paths against globs."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

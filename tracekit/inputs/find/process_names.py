@@ -1,7 +1,5 @@
 """Names the process that wrote each file, for lines that do not say."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from pathlib import Path

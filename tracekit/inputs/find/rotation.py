@@ -3,8 +3,6 @@
 `tracekit.inputs.assemble.continuation` decides whether they are one.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the sample traces."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 lazy import tomllib

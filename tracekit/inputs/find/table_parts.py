@@ -1,7 +1,5 @@
 """Finds the Parquet files that are the parts of one table, and presents them as one file."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ Only the files that the user gave are opened, and the logs in a test's store. A 
 trace names is never taken as a path.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Rates how bad a line sounds, by its level and its words. A rating decides no safety verdict."""
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

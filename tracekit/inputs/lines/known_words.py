@@ -1,7 +1,5 @@
 """Finds many known words in many lines, as ``grep -w -f`` does."""
 
-from __future__ import annotations
-
 import string
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Reads the level of each line, in the places where logging libraries put it."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Reads the keys of structured lines: JSON objects, and logfmt's ``key=value``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pyarrow as pa

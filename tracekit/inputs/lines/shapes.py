@@ -4,8 +4,6 @@ Expressions define a shape, but take 100 ns a byte. So in a long log, a kernel f
 with the same words, and only one of each goes through the expressions.
 """
 
-from __future__ import annotations
-
 import string
 
 import numpy as np

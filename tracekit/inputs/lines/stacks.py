@@ -1,7 +1,5 @@
 """Finds the lines that continue the line above: stack traces, and indented details."""
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 

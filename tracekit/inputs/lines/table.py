@@ -9,8 +9,6 @@ Lines of one *shape* have the same words, so they most likely come from one stat
 program. A line and the stack trace below it are one *entry*, whose first line is its *head*.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace

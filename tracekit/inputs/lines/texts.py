@@ -1,7 +1,5 @@
 """Where the lines of a log come from: a file, or one container in a file."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

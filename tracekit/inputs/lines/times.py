@@ -1,7 +1,5 @@
 """Reads the time of each line, in a log whose lines may come from several libraries."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

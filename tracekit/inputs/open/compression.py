@@ -4,8 +4,6 @@ Damaged or truncated data are an error, since nobody can tell what is missing. T
 library's file objects would silently drop a damaged second stream, so they are not used.
 """
 
-from __future__ import annotations
-
 import io
 import re
 import zlib

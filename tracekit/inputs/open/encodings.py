@@ -1,7 +1,5 @@
 """Detects the encoding of a text, and converts it to UTF-8."""
 
-from __future__ import annotations
-
 import codecs
 import re
 

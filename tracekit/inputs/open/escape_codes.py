@@ -1,7 +1,5 @@
 """Removes the escape sequences that color a terminal's output, erase lines or move the cursor."""
 
-from __future__ import annotations
-
 import re
 
 _CONTROL = r"\[[0-?]*[ -/]*[@-~]\x0f?"  # ESC[31m, ESC[K. `tput sgr0` may add a "shift in".

@@ -3,8 +3,6 @@
 Only binary formats and containers use these directly. Text goes through `text`.
 """
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 from typing import IO

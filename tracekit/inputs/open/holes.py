@@ -5,8 +5,6 @@ file starts with zero bytes. Binary formats may start with zeros too. Zeros are 
 only if text follows them.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

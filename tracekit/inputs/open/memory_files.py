@@ -5,8 +5,6 @@ put together from other files' lines has an `Origin`, by which the events point 
 the user can open.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import re

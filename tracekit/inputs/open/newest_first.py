@@ -1,7 +1,5 @@
 """Notices a text whose newest line comes first, so that it can be turned around for any reader."""
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 from pathlib import Path

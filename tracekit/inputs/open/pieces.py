@@ -7,8 +7,6 @@ examples of skipped input, and the type of some undeclared fields. Kernels that 
 only what the full parser would read in the same way, and leave the rest to it.
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, pairwise

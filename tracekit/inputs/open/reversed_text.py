@@ -4,8 +4,6 @@ An *entry* is a line with a time, and the lines below it that have none. A *sect
 rotated log, or starts with a heading such as a table's header. Each is turned around by itself.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import KW_ONLY, replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 Whole files, their starts, their pieces and the chunks of a growing log all pass through `Decoder`.
 """
 
-from __future__ import annotations
-
 import codecs
 import io
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Builds the string columns of a trace."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -7,8 +7,6 @@ hand. Jepsen writes with Clojure's printer, so it also reads ``#object[...]``, `
 and as strings ``#"regex"``, ``#'var`` and ``#<object>``.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """Splits text into lines, and joins them again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -9,8 +9,6 @@ where otherwise equal messages have many such words. Whatever tracekit makes of 
 is then the same for any name, and for the stand-in.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from functools import cache

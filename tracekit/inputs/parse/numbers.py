@@ -4,8 +4,6 @@
 Recorded values are not parsed here, because their spelling matters (`tracekit.base.exact_json`).
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Turns a column of labeled outcomes, such as ``fail?:false``, into the kinds of responses."""
 
-from __future__ import annotations
-
 from tracekit.base.arrays import Bool
 from tracekit.english.outcomes import MISSING_KEY, Meaning, split_label
 from tracekit.history.intervals import READS

@@ -3,8 +3,6 @@
 Conversions run once per distinct value instead of once per row.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Sequence
 from functools import cached_property

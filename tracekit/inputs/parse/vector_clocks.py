@@ -1,7 +1,5 @@
 """Derives a trace's processes, program order and clock column from recorded vector clocks."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass

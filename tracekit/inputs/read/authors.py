@@ -6,8 +6,6 @@ The file is cut into *pieces*, each from one log. Within a piece, a line without
 server that is named around it. Between two names, the longest pause decides.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """What a reader needs to know if its text is only a chunk of a log (`tracekit.inputs.chunked`)."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import dataclass, field
 from typing import Any

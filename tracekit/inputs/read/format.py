@@ -1,7 +1,5 @@
 """What a reader declares about its file format."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Finds the *marks* in a server's log: the lines that say that it starts, stops or cannot serve."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 import numpy as np

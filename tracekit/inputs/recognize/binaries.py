@@ -1,7 +1,5 @@
 """Names the kinds of files that tracekit cannot read, and says what to do with each."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

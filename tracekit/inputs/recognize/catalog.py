@@ -1,7 +1,5 @@
 """Lists the formats: the built-in ones, the shipped mappings, and those of plugins."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Iterable, Mapping
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """Decides what reads one log, from its content and from what the user has chosen."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit.inputs.recognize.binaries import refuse_known_binary

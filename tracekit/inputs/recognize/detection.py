@@ -1,7 +1,5 @@
 """Recognizes the format of a file by its content."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Drafts one mapping for all the logs of a kind that no reader knows."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

@@ -3,8 +3,6 @@
 Adding the servers' logs thus does not change how the clients' logs are read.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

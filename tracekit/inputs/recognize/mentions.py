@@ -3,8 +3,6 @@
 Examples are ``applied key=cart:1 value=208`` and the command ``write k2 16``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -6,8 +6,6 @@ stay a trace, so that the damage shows. A table that also has our `seq` and only
 a draft may add fields to it, but never replaces it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ A second client can write the same value, or count its requests from the same nu
 call proves nothing by itself: who wrote the line, and what else it says, must point to a server.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from enum import Enum, auto

@@ -3,8 +3,6 @@
 It finds who wrote the line, what it says was done, and to which message.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from enum import Enum, auto

@@ -4,8 +4,6 @@ What a server logs about a call is not another call. Its log is read for its oth
 skipped, and `tracekit.analysis.causes` searches it for the cause of a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds the logs that the same program has written as some known ones."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ a reader is asked only about files that have its signature. A signature may acce
 the reader's `can_read` decides. It must never reject a file that `can_read` accepts.
 """
 
-from __future__ import annotations
-
 import re
 import string
 from collections.abc import Callable, Mapping

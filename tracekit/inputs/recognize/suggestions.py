@@ -1,7 +1,5 @@
 """Shows how to describe logs that nothing can read, with ``--line`` or a ``[lines]`` table."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import cached_property

@@ -3,8 +3,6 @@
 A template that is wrong for one of them is wrong for all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Restates a draft of prose as ``--line`` options, if they give the same events from the files."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

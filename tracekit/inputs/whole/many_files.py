@@ -3,8 +3,6 @@
 What cannot be decided for one file alone is decided here: drafts and rotation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, field, replace

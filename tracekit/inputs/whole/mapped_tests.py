@@ -3,8 +3,6 @@
 It stays one run. With ``tests = true``, which drafts set, each test is a cluster of its own.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from pathlib import Path

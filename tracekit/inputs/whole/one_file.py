@@ -1,7 +1,5 @@
 """Reads a file's executions: unwraps it, recognizes its format, and maps it if it has none."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress

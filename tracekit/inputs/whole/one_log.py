@@ -1,7 +1,5 @@
 """Hands one unwrapped log to its reader, its mapping or a draft."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace

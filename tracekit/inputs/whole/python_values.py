@@ -1,7 +1,5 @@
 """One run from whatever a Python program has: paths, traces, tables or operations."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Reads a text whose newest line comes first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Notices a described table whose newest row comes first, by its cells and in any container."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

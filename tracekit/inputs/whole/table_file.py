@@ -4,8 +4,6 @@ A mapping or a description gets the columns as they are. Drafts, and the readers
 get the rows as JSON Lines.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The function takes a path, and yields a dictionary for each event.
 """
 
-from __future__ import annotations
-
 import reprlib
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Sets up workers to read or check many small runs, within the memory that the command may use."""
 
-from __future__ import annotations
-
 import copyreg
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

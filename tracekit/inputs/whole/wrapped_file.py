@@ -3,8 +3,6 @@
 Each container or host in it is a log of its own, and they are one run.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence

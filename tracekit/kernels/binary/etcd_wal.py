@@ -5,8 +5,6 @@ message whose fields are 1 type, 2 checksum and 3 payload. The checksum is the C
 payloads so far, including earlier segments.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

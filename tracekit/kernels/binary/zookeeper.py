@@ -3,8 +3,6 @@
 A record is a big-endian checksum (8 bytes), length (4), transaction and "B".
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.kernels.engine import kernel

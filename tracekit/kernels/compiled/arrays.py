@@ -1,7 +1,5 @@
 """Creates, indexes and slices arrays as NumPy does."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from typing import Any

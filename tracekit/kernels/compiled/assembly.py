@@ -1,7 +1,5 @@
 """Writes one function in LLVM's language: instructions, variables, branches and loops."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count

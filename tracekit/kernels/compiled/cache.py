@@ -4,8 +4,6 @@ A file's name depends on the sources of the kernels and the translator, the argu
 processor and LLVM's version. A file that is damaged or cannot be loaded is compiled again.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import stat

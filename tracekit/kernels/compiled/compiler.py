@@ -1,7 +1,5 @@
 """Everything that needs LLVM: compiling a kernel to an object file, and loading one."""
 
-from __future__ import annotations
-
 import ctypes
 from functools import cache
 from types import FunctionType

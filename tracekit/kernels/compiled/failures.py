@@ -1,7 +1,5 @@
 """How compiled code reports what would be an exception in Python."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 

@@ -1,7 +1,5 @@
 """The functions of Python and NumPy that kernels may call."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Calls a compiled kernel, and names the file in which it is cached."""
 
-from __future__ import annotations
-
 import ctypes
 import hashlib
 import operator

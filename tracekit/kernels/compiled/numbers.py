@@ -1,7 +1,5 @@
 """Arithmetic as NumPy does it on int64 and float64: integers wrap, and division rounds down."""
 
-from __future__ import annotations
-
 import ast
 import struct
 

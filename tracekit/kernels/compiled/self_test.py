@@ -3,8 +3,6 @@
 If LLVM does not work there, it may end the process instead of raising an error.
 """
 
-from __future__ import annotations
-
 import sys
 from types import FunctionType
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """The types of a kernel's arguments and results, for which it is compiled."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from types import FunctionType

@@ -6,8 +6,6 @@ Only the object file shows them all, because the code generator adds calls of it
 `memset` for a loop.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from struct import iter_unpack, unpack_from
 

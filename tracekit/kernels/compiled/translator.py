@@ -3,8 +3,6 @@
 `tracekit.kernels` lists what is allowed.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import inspect

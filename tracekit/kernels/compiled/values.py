@@ -1,7 +1,5 @@
 """A kernel's values during translation: numbers, arrays and tuples, all made of LLVM's scalars."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -6,8 +6,6 @@ of two truth values would be a truth value. So an interpreted kernel sees every 
 is unchanged; only its globals are replaced.
 """
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Callable, Iterator
 from functools import cache, partial

@@ -18,8 +18,6 @@ by_done: the writes of each key, latest done first.
 tails: the indices from which all writes, and all reads, have been placed.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -16,8 +16,6 @@ members: the writes, sorted by key and node.
 reader: whose reads-from edges count: ALL, NOBODY, or one chain.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -12,8 +12,6 @@ reads: shape (r, 2): the key and the node that was read, or -1. Node v has the r
     ``first_read[v]:first_read[v + 1]``.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

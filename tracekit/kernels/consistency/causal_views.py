@@ -3,8 +3,6 @@
 `nodes`, `heads`, `edges` and `reader` are as in `tracekit.kernels.consistency.causal`.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -19,8 +19,6 @@ rules keep the search small:
 `branches` holds the length of the order at each branch and the rank of the last choice tried there.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """Counts the writes that certainly lie between a read and the write that it returned."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

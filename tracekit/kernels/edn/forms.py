@@ -4,8 +4,6 @@ A form is a value of any size: an atom such as ``:read`` or ``42``, a string, or
 ``skip_`` kernel takes the offset at which something starts, and returns the offset after it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.kernels.engine import kernel

@@ -9,8 +9,6 @@ map, they must split in the same way, and one comparison replaces scanning and l
 A value that is a number is read in the same pass.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.kernels.edn.forms import (

@@ -1,7 +1,5 @@
 """Splits the values of Jepsen's operations, such as ``[key value]`` or ``[[:r 1 nil]]``."""
 
-from __future__ import annotations
-
 from tracekit.kernels.edn.forms import UNSIGNED, Array, is_plain, skip_atom, skip_blank, skip_form
 from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, code_of_other, read_number
 from tracekit.kernels.engine import kernel

@@ -1,7 +1,5 @@
 """Recognizes numbers, words, keywords and strings, and writes them as canonical JSON."""
 
-from __future__ import annotations
-
 from tracekit.kernels.edn.forms import EDN, ENDS_ATOM, UNSIGNED, Array
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import (

@@ -5,8 +5,6 @@
 `sift` first reads the integers of a column and drops most repetitions. `canonical` writes the rest.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.kernels.edn.forms import (

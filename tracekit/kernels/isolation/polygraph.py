@@ -16,8 +16,6 @@ and `head` are the known edges, as in `graphs`. `first_edge` and `by_tail` list 
 in the same way.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int32, Int64

@@ -1,7 +1,5 @@
 """Runs transactions in a given order against a store that holds the last write of each key."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

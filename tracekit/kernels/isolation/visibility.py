@@ -3,8 +3,6 @@
 It follows Møldrup & Pavlogiannis 2025.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """Locates the fields of many JSON objects or protobuf messages, to read each field as a column."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.kernels.engine import hot_kernel, kernel

@@ -3,8 +3,6 @@
 Quotes may be escaped.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.kernels.edn.forms import UNSIGNED

@@ -1,7 +1,5 @@
 """Finds runs of whole objects in long JSON arrays, for reading the text block by block."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.kernels.engine import hot_kernel, kernel

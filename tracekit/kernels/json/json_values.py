@@ -7,8 +7,6 @@ to that parser: deep nesting, ``-0``, numbers that are huge or just below -2^63,
 are split and repeat a key.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.kernels.edn.forms import MAX_DEPTH, UNSIGNED

@@ -1,7 +1,5 @@
 """Splits JSON such as ``[["r", 1, null], ["w", 2, 3]]`` into the members of its steps."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

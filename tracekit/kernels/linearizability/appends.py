@@ -5,8 +5,6 @@ others by their start. `text` holds the strings. A *chain* is a put, the appends
 after it, and those reads.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

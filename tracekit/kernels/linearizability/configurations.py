@@ -3,8 +3,6 @@
 Dominated configurations are dropped.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

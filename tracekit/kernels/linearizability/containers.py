@@ -1,7 +1,5 @@
 """Finds a possible order of the distinct elements of queues, stacks and priority queues."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -41,8 +41,6 @@ Start with `extend`. `layout` describes the arrays. In a row of `configs`, the `
 column ``MASKS``, and the `need` bits at ``MASKS + words``.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -38,8 +38,6 @@ Start with `advance`, `on_complete` and `resolve`. `layout` describes the arrays
 `configs`, the `free` bits start at column ``MASKS``, and the `need` bits at ``MASKS + words``.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

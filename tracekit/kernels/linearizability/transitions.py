@@ -1,7 +1,5 @@
 """Applies operations to a value, using their columns or a transition table that Python fills in."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

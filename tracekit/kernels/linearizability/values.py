@@ -1,7 +1,5 @@
 """Orders the values of one register, given real time up to a skew and exact program order."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

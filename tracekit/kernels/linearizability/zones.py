@@ -1,7 +1,5 @@
 """The zones of Gibbons and Korach (1997), for registers whose written values are all distinct."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

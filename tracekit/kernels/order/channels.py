@@ -1,7 +1,5 @@
 """Loops over messages, channel by channel."""
 
-from __future__ import annotations
-
 from tracekit.base.arrays import Int64
 from tracekit.kernels.engine import kernel
 

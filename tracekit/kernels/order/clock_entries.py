@@ -1,7 +1,5 @@
 """Turns the entries of vector clocks, each a component and its value, into a list per clock."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.base.arrays import Int64

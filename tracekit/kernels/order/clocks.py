@@ -1,7 +1,5 @@
 """Validates recorded timestamps locally, against each event's predecessor and its send."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int8, Int32, Int64

@@ -1,7 +1,5 @@
 """Loops over cuts."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int8, Int32, Int64

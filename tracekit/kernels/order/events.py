@@ -1,7 +1,5 @@
 """Loops that match messages and order events."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int8, Int32, Int64

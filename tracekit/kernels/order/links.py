@@ -1,7 +1,5 @@
 """Loops that guess which send a receive has (`tracekit.order.messages.guessed_links`)."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int32, Int64

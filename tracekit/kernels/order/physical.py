@@ -1,7 +1,5 @@
 """Loops over readings of physical clocks."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64

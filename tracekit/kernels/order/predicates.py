@@ -4,8 +4,6 @@ State k of a process is the state after its first k events. A run is a maximal s
 which the process's condition is true, given by its first and last state.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int32, Int64

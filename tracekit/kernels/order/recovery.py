@@ -30,8 +30,6 @@ known_from: for each position, the smallest component that proves knowledge of t
     event's own component, or one more if the event may not have advanced its clock.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int32, Int64

@@ -26,8 +26,6 @@ usually the number of nodes so far. A new node gets that number, which is why ca
 ``count = max(count, tip + 1)``. Read `child` first, then `log_tree` and `one_change`.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

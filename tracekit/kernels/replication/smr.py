@@ -1,7 +1,5 @@
 """Finds requests that a replicated state machine executes although its state includes them."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """Parses the two text formats that have one read or write on each line: Plume's and AWDIT's."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -3,8 +3,6 @@
 String i is ``text[offsets[i]:offsets[i + 1]]``. A span is a start and a stop in `text`.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Bytes, Int8, Int64

@@ -1,7 +1,5 @@
 """Names for the ASCII bytes that the scanning kernels look for."""
 
-from __future__ import annotations
-
 TAB, NEWLINE, FORM_FEED, RETURN, SPACE = b"\t\n\f\r "
 QUOTE, APOSTROPHE, BACKSLASH, SLASH = b"\"'\\/"
 COMMA, DOT, COLON, SEMICOLON = b",.:;"

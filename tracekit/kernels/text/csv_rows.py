@@ -1,7 +1,5 @@
 """What Arrow's CSV parser cannot do: find the rows' lines, and remove the spaces around cells."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.kernels.engine import kernel

@@ -1,7 +1,5 @@
 """Shortens the numbers and ids in lines, so that lines of one shape become equal."""
 
-from __future__ import annotations
-
 from tracekit.base.arrays import Bytes, Int64
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import SPACE, ZERO

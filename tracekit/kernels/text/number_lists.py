@@ -1,7 +1,5 @@
 """Writes lists of integers as text."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.base.arrays import Bytes, Int64

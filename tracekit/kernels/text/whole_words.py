@@ -4,8 +4,6 @@ A word may have punctuation inside, as ``ord-17`` has, so lines cannot simply be
 hash grows from each place where a word may start, and is looked up wherever it may end.
 """
 
-from __future__ import annotations
-
 from tracekit.base.arrays import Bytes, Int64
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import DASH, DOT, ZERO

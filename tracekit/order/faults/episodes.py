@@ -1,7 +1,5 @@
 """Pairs the events that start and end a fault: partition and healing, or crash and restart."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """When a run was under faults, on the clock that orders its operations."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

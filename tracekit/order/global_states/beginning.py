@@ -1,7 +1,5 @@
 """Finds the common prefix of two runs: the global state up to which both went the same way."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Binds parsed expressions to one execution, which turns them into conditions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

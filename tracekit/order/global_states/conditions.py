@@ -5,8 +5,6 @@ a condition are masks over the states of each process that it depends on. They m
 which its inputs change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from operator import eq, ge, gt, le, lt, ne
 from typing import Any

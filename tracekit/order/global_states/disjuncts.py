@@ -1,7 +1,5 @@
 """Rewrites a condition as a disjunction of conjunctions of local conditions, if possible."""
 
-from __future__ import annotations
-
 from itertools import combinations
 from math import comb
 

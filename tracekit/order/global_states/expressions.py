@@ -32,8 +32,6 @@ They are compared with an integer or with each other. A term is one of these:
   counts as 0.
 """
 
-from __future__ import annotations
-
 import ast
 import warnings
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Messages in flight, which have been sent but not yet received."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, order_by

@@ -3,8 +3,6 @@
 It is a window of an execution, and the order that its cuts must respect.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from dataclasses import replace

@@ -5,8 +5,6 @@ exponentially many cuts, so every search has a limit on cuts and on time. It kee
 lattice in memory.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Selects single events by a condition on their own fields, in the language of predicates."""
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray

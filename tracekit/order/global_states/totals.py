@@ -12,8 +12,6 @@ NP-complete, unless no event changes it by more than one (Chen and Wu, "Detectio
 Global Predicates", 1997).
 """
 
-from __future__ import annotations
-
 import time
 from itertools import pairwise
 

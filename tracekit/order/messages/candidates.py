@@ -5,8 +5,6 @@ in a Distributed System", CACM 1978, rule IR2). That can exclude a send but neve
 no edge is derived from it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

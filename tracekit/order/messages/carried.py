@@ -1,7 +1,5 @@
 """Finds a receive's send by the timestamp that its message carried, in logs without message ids."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, combine_codes, concat, factorize

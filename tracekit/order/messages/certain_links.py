@@ -3,8 +3,6 @@
 Clocks exclude no send here, because they may be what is wrong with the run.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Finds the sends that fit each receive: those that agree with it wherever both record a value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import product

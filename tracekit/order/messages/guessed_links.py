@@ -5,8 +5,6 @@
 3. Guesses that contradict the known order, or each other, are dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import pairwise

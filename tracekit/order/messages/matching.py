@@ -26,8 +26,6 @@ lack edges, so that related events look concurrent.
 Start with `match`. Events are identified by their *row* in the trace, and -1 means none.
 """
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, replace
 from enum import IntEnum
 from functools import cached_property

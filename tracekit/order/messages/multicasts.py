@@ -3,8 +3,6 @@
 All those sends are one event.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by

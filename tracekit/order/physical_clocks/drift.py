@@ -9,8 +9,6 @@ Global Time in Distributed Systems", ICDCS 1987).
 For Lamport and vector timestamps, see `HappensBefore.lamport` and `HappensBefore.frontiers`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fractions import Fraction
 from functools import cached_property

@@ -5,8 +5,6 @@ process has heard of, and c counts the events that share it (Kulkarni, Demirbas,
 Leone, "Logical Physical Clocks", OPODIS 2014).
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 import numpy as np

@@ -6,8 +6,6 @@ bounds add up along paths, so shortest paths give the tightest ones. They assume
 drifts or jumps; a negative cycle shows that one does.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, concat, factorize

@@ -28,8 +28,6 @@ Messages can refute a shared clock but never prove one: a difference that is sma
 delays leaves no sign. That is why the result of rule 4 is marked as `Basis.ASSUMED`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import Enum, auto
 

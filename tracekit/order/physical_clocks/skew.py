@@ -1,7 +1,5 @@
 """The declared bounds on how far the physical clocks of two processes may differ."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

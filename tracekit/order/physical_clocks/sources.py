@@ -1,7 +1,5 @@
 """The assumptions about what orders events in real time, which many checks share."""
 
-from __future__ import annotations
-
 from tracekit.base.statements import Assumed, Key, Statement, facts_of
 from tracekit.trace.provenance.guesses import IN_LINE_ORDER, Guess
 

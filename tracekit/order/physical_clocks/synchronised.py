@@ -24,8 +24,6 @@ This fails if a clock goes backward, or contradicts the messages by more than th
 `Synchronised.frontiers`. A *frontier* gives a past as the number of each process's events in it.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, factorize

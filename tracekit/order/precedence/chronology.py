@@ -1,7 +1,5 @@
 """One likely order of all events, for measuring how long things took. It proves nothing."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by

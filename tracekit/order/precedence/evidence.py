@@ -4,8 +4,6 @@ A *seam* is a place that no process has rows on both sides of. Logs that were pa
 at one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import KW_ONLY
 from enum import Enum, auto

@@ -27,8 +27,6 @@ gathered, and leaves the result in the log's columns. Checks and pictures then j
 the `CLOCKS`. `tracekit.order.physical_clocks.shared_clock` says how far `time_ns` can be trusted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto

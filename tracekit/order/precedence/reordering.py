@@ -1,7 +1,5 @@
 """Gives a log the order that `real_time` has chosen, or that the user declares."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -25,8 +25,6 @@ recording falls short of that, order is left out:
 Start with `recover`. Its loops are in `tracekit.kernels.order.recovery`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

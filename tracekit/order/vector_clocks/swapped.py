@@ -1,7 +1,5 @@
 """Finds lines that a process's threads wrote in another order than its vector clock gives them."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by

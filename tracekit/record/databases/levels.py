@@ -5,8 +5,6 @@ repeatable read, for example, claims snapshot isolation. Otherwise documented be
 reported as a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 LEVELS = ("serializable", "repeatable-read", "read-committed", "read-uncommitted")

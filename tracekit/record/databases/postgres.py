@@ -5,8 +5,6 @@ may end them. Under root it runs as ``nobody``, because the user ``postgres`` co
 installation.
 """
 
-from __future__ import annotations
-
 import secrets
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs one recording of a database from start to finish."""
 
-from __future__ import annotations
-
 import sqlite3
 import tempfile
 from collections.abc import Callable, Iterator

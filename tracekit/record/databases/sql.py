@@ -3,8 +3,6 @@
 SQLAlchemy chooses the DB-API driver and the SQL dialect from the URL.
 """
 
-from __future__ import annotations
-
 import math
 import secrets
 from collections.abc import Iterator, Sequence

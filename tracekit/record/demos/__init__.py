@@ -7,8 +7,6 @@ of `Analysis`. Every step waits for a condition instead of a fixed time, so the 
 same on any machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path

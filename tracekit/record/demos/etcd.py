@@ -1,7 +1,5 @@
 """etcd loses its leader, and then its quorum. Clients have to wait, but no rule is broken."""
 
-from __future__ import annotations
-
 import gzip
 import shutil
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 It allows neither at the next higher level.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import closing
 from functools import partial

@@ -5,8 +5,6 @@ Later releases fix this.
 pip fetches both releases into the user's cache, because one environment cannot hold two.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -7,8 +7,6 @@ Arguments: the library's folder, the node's name, its control port, and ``name=h
     node.
 """
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 from xmlrpc.server import SimpleXMLRPCServer

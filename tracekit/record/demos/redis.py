@@ -3,8 +3,6 @@
 The cause is that Redis acknowledges writes before replicating them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Scripted clients that make one call at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack, closing
 from functools import partial

@@ -3,8 +3,6 @@
 If it lags they are stale, unless the client syncs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """etcd 3.4 and later, through the JSON gateway of its v3 API."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode, b64encode
 from contextlib import closing

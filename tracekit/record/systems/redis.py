@@ -1,7 +1,5 @@
 """Redis through redis-py: one primary with asynchronous replicas, or a Redis Cluster."""
 
-from __future__ import annotations
-
 import re
 from contextlib import closing, suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """ZooKeeper 3.6 and later, through kazoo."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import logging

@@ -8,8 +8,6 @@ An entry counts as gone only if its check holds. That does not fail the job, bec
 occur in every run.
 """
 
-from __future__ import annotations
-
 import glob
 import json
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """GitHub Actions: annotations, which are workflow commands in the log, and the step summary."""
 
-from __future__ import annotations
-
 import html
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """GitLab's Code Quality report, a subset of Code Climate's format for issues."""
 
-from __future__ import annotations
-
 from tracekit.base.words import as_json, clean
 from tracekit.report.ci.outcome import Outcome, Status
 

@@ -11,8 +11,6 @@ Each run is in exactly one group, so the counts add up. Its reason is the first 
 A violation often stalls a run, and a stall fails its test, so the first is nearest to the bug.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence

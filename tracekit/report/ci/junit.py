@@ -6,8 +6,6 @@ Unknown and unreadable runs are errors, because CI hosts show skipped tests as p
 has no file or line for a test, so the failure's text starts with the location.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import groupby

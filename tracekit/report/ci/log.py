@@ -1,7 +1,5 @@
 """The text for the terminal or the job's log: each run, then one summary."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The text for many runs: their groups first, and then the shortest run of each."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence

@@ -10,8 +10,6 @@ is merely more frequent, mislead more often than they help.
 The healthy runs also show which messages of a failed test cannot be its reason.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace

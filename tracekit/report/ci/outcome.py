@@ -6,8 +6,6 @@ There is one case per check and run, because one bug can break a rule a thousand
 show only a few annotations.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections import Counter

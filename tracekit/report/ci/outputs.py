@@ -1,7 +1,5 @@
 """The formats of ``--format`` other than text, by name."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 

@@ -3,8 +3,6 @@
 A violation's events are its code flow.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from typing import Any

@@ -3,8 +3,6 @@
 Every string from the trace goes through `label`, because Plotly interprets some markup.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

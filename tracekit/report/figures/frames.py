@@ -1,7 +1,5 @@
 """The events, a witness and the state of a run, as pandas frames."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -4,8 +4,6 @@ Plotly lets labels overlap, and a saved picture has no hovering. So labels are p
 narrowest usual figure and a font whose width is known.
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Iterator, Mapping
 from typing import Any

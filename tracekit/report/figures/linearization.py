@@ -1,7 +1,5 @@
 """One key's linearization as a pandas frame."""
 
-from __future__ import annotations
-
 import pandas as pd
 
 from tracekit.analysis.result import RunResult

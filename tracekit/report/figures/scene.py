@@ -1,7 +1,5 @@
 """Chooses the events of a space-time diagram, and what is marked among them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import KW_ONLY
 from typing import Any

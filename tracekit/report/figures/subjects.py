@@ -1,7 +1,5 @@
 """Finds the events, the violation or the cut that a caller means."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -4,8 +4,6 @@ They come from the code behind ``show --why``. Deriving them in the page would n
 implementation of every model.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

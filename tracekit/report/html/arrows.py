@@ -1,7 +1,5 @@
 """What the lanes' arrows mean: each message's type, and which arrow of a story breaks its rule."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

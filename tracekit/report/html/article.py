@@ -1,7 +1,5 @@
 """One finding as the page presents it."""
 
-from __future__ import annotations
-
 from tracekit.base.immutable import immutable_value
 from tracekit.checks.rules.check import Check
 from tracekit.report.finding import sentences

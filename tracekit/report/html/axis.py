@@ -1,7 +1,5 @@
 """The total order in which a page numbers the events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 from itertools import pairwise

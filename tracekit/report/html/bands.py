@@ -1,7 +1,5 @@
 """Intervals drawn as bands: each process's term and leadership, and the faults."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Keeps what is the same for every page in the kernel cache. Nothing of a run is stored there."""
 
-from __future__ import annotations
-
 import hashlib
 import sys
 from functools import cache

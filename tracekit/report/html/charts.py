@@ -4,8 +4,6 @@ Each point names its event in ``customdata``. Strings from the trace are escaped
 interprets some markup.
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Callable
 from functools import wraps

@@ -1,7 +1,5 @@
 """Chooses the logical clock whose values the lanes show, for ``static/clocks.js``."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -7,8 +7,6 @@ Recorded fields are packed process by process, because consecutive events of a p
 and compress well.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any

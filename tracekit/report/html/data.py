@@ -3,8 +3,6 @@
 It has articles for the reader, and events and findings for the diagram.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Packs what the diagram shows of an article: its steps and its picture (``page.schema.json``)."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any

@@ -4,8 +4,6 @@ A run takes tens of kilobytes even if it is short, so thousands do not fit. Thos
 cost only a line, which has the command for their own report.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence

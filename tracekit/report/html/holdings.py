@@ -1,7 +1,5 @@
 """Locks and leases, drawn as bands in their holders' lanes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Packs the lines of each order or job that ``--per`` follows. ``static/ids.js`` unpacks them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from functools import cached_property

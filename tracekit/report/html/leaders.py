@@ -3,8 +3,6 @@
 The data is for ``static/families/leaders.js``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

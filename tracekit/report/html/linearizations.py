@@ -9,8 +9,6 @@ are left out, since an outage has hundreds. Times are ranks: the picture is not 
 start, point and end gets a place of its own.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -4,8 +4,6 @@
 position in the whole run, so the lines stay valid whichever part of the run a page has.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from functools import cached_property

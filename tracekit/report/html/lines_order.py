@@ -5,8 +5,6 @@ the last of them. Any other line is anchored at the last event before it, or at 
 when a file's lines were written, their anchor is the number of events, so they come last.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -7,8 +7,6 @@ quotes examples. It also quotes the few lines that show why a run is stuck or th
 runs have, the last errors of a known server, and the summary of logs that could not be judged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 A long list is cut short, and says how many entries it has.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from itertools import islice, pairwise

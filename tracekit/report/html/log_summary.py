@@ -1,7 +1,5 @@
 """The summary of some logs as a page presents it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from tracekit.analysis.stall import Quote

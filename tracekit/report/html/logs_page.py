@@ -3,8 +3,6 @@
 It needs no script, so the browser's own search finds every line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 That is what holds, the ladder of consistency models, and what is open.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 

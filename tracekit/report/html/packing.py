@@ -7,8 +7,6 @@ differences are kept, whichever compresses better. They are split into byte plan
 first, and compressed with gzip.
 """
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

@@ -3,8 +3,6 @@
 It has the findings as plain HTML, the data as inert JSON, the style sheet and the script.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -10,8 +10,6 @@ whole run. Relations within a stretch are exact. Between stretches, the page say
 tell, and never "concurrent".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Bundles the page's modules into one script, since a self-contained page cannot import files."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from importlib import resources

@@ -5,8 +5,6 @@ The page fetches the events that are in view.
 It listens only on 127.0.0.1, under a path that cannot be guessed.
 """
 
-from __future__ import annotations
-
 import secrets
 from http import HTTPStatus
 from http.server import ThreadingHTTPServer

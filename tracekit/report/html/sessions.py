@@ -4,8 +4,6 @@ Only a few calls fit. They are chosen around the read that shows why the run is 
 there is one. Each read brings the write that it saw, so that it has its arrow.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A stall as the page presents it. It stands in for the result of ``--check progress``."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import Any
 

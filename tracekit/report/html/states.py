@@ -4,8 +4,6 @@ An event is given by its *place*: its position in program order among the page's
 lacks the event of a change, the change counts from the process's next event that the page has.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

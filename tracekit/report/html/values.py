@@ -9,8 +9,6 @@ replicas may part within microseconds and stay apart for minutes. Only those nea
     replicas                 [differ][agree][differ ]
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any

@@ -1,7 +1,5 @@
 """Describes more violations for the page than a result lists."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

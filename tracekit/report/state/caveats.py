@@ -1,7 +1,5 @@
 """Says what a displayed state rests on, beyond the recorded events."""
 
-from __future__ import annotations
-
 from tracekit.execution import Execution
 from tracekit.report.times import Times
 lazy from tracekit.analysis.causes.drawn import DrawnRun

@@ -1,7 +1,5 @@
 """Fills in state that is not recorded, but follows from what is."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

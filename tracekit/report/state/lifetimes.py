@@ -3,8 +3,6 @@
 That is the items of declared collections, calls, and messages in flight.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """The changes of a run's state, as columns."""
 
-from __future__ import annotations
-
 from tracekit.base.arrays import Int64, Rows
 from tracekit.base.immutable import immutable
 from tracekit.trace.columns import AnyColumn, Column

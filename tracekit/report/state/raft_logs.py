@@ -1,7 +1,5 @@
 """Raft's logs, as the checks rebuild them."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, Rows, order_by

@@ -1,7 +1,5 @@
 """Chooses the tables of a run's state: its domains, the calls, all other fields, and the clocks."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Prints the state of every process after an event, as the report's state panel shows it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import Any

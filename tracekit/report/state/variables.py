@@ -1,7 +1,5 @@
 """Finds the events that change a declared variable."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

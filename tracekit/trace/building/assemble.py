@@ -3,8 +3,6 @@
 Unusable input is skipped and counted.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 

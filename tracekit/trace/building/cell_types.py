@@ -5,8 +5,6 @@ each component of a vector clock a column. A column is converted only if no valu
 Otherwise it stays as it is, for whoever needs it to name its wrong type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace

@@ -9,8 +9,6 @@ If two processes raise the same component, no naming makes their clocks right. T
 it more often gets it, and the check reports the other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Orders the events of a process that is in several logs, none of which records `seq`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

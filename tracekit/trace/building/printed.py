@@ -11,8 +11,6 @@ Each tool prints them in its own way::
 usual forms.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Converts the micro-operations of transactions from lists and from JSON to the column `txn`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial

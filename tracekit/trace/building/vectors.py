@@ -1,7 +1,5 @@
 """Builds vector clocks as lists, from entries with named components or lists in another order."""
 
-from __future__ import annotations
-
 import mmap
 from typing import Any
 

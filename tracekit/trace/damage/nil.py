@@ -1,7 +1,5 @@
 """Tells a history in which every value is nil from one whose values were lost."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -8,8 +8,6 @@ Templates read only parts of a line, so equal rows prove nothing there. Their re
 guess; see `tracekit.inputs.read.descriptions.runs.repeated_blocks`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -6,8 +6,6 @@ A reader only marks the events of such a line. The other readings are worked out
 because another log may have the value that completes it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ proves nothing. Its first bytes do. Other programs write most of these formats t
 matches only our own layout. It must also match that of every release.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

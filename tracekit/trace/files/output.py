@@ -1,7 +1,5 @@
 """Writes files atomically, and never in the place of a file of another kind."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """Connects to S3 with the settings of the AWS tools."""
 
-from __future__ import annotations
-
 import configparser
 import os
 import re

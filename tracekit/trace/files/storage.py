@@ -3,8 +3,6 @@
 Readers get its objects as paths, so each of them can read there.
 """
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The mark of an excerpt from `tracekit shrink`: which violation it shows, and how to judge it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import field, fields, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The test that a run comes from, if its log is the output of a test runner."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import asdict, replace
 from typing import Any

@@ -3,8 +3,6 @@
 The run stores this by line number, so that it can still be taken apart after a conversion.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 from functools import partial
 from typing import Any

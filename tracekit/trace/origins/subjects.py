@@ -3,8 +3,6 @@
 What one log declares must not weaken the checks of another one's subject.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from tracekit.base.statements import facts_of

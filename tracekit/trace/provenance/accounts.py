@@ -1,7 +1,5 @@
 """What became of each input line: it was used, ignored at the user's request, or not understood."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import KW_ONLY, field, replace

@@ -1,7 +1,5 @@
 """Tells whether a file still has the lines that it had when a run was read from it."""
 
-from __future__ import annotations
-
 import hashlib
 import zlib
 from contextlib import suppress

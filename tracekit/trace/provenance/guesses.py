@@ -4,8 +4,6 @@ A reader lists its guesses in `Trace.inferred`, and a check in `CheckResult.rest
 `tracekit.analysis.verdicts.weighing` tries the alternatives, so that no guess decides a verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import Field, field, replace
 from functools import partial

@@ -3,8 +3,6 @@
 Files store the keys, so they never change. Anyone can write a file, so a value may have any type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

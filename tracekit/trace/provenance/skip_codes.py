@@ -5,8 +5,6 @@ up in ``set_aside_counts``, so they are never reworded. tests/released/test_skip
 that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import StrEnum
 from fnmatch import fnmatchcase

@@ -5,8 +5,6 @@ releases lack some keys. The beginnings below are those that releases have writt
 change. Whoever rewords a sentence that files store adds its new beginning.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Turns any command into a short string that is the same in every process."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterator, Mapping, Set

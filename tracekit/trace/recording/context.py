@@ -1,7 +1,5 @@
 """The sender's clocks as a message carries them: one line of JSON, in a header or anywhere else."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass

@@ -3,8 +3,6 @@
 `Recorder.raft_state` uses this.
 """
 
-from __future__ import annotations
-
 import operator
 import re
 import reprlib

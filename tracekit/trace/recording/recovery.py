@@ -1,7 +1,5 @@
 """Recovers a recorder's state from the end of its file, so that it can continue after a restart."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field

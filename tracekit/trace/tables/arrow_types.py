@@ -1,7 +1,5 @@
 """Converts the types that Go, DuckDB, Spark and pandas write into those that a trace has."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Collection, Sequence

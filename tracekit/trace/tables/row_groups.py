@@ -3,8 +3,6 @@
 Each thread decodes some row groups of one column.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Restores the order of a trace's rows after pandas or Arrow has sorted or shuffled them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

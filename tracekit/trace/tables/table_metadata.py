@@ -4,8 +4,6 @@ pandas and Arrow keep a table's metadata when they filter its rows. The metadata
 many rows it was written for.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import suppress

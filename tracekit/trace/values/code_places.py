@@ -1,7 +1,5 @@
 """Where in a program's source an event happened, if the program has recorded that."""
 
-from __future__ import annotations
-
 from tracekit.trace.trace import Trace
 
 FUNCTION = "code.functions"

@@ -5,8 +5,6 @@ last decimal place that the run uses: beside 5.25, the amount 100 is 10,000 unit
 adds floats may print 94.75000000000001, and that is 9,475 units too.
 """
 
-from __future__ import annotations
-
 import math
 from decimal import Decimal
 from typing import Any

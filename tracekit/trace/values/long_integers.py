@@ -13,8 +13,6 @@ The field stays numeric for pandas and SQL, while monitors and predicates compar
 Since the digits are a column, they stay with their rows when a run is split, joined or converted.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Reads the entries that the events of Raft list."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64

@@ -6,8 +6,6 @@ The spelling moves to a column of its own. It can count only if the run also wri
 (`tracekit.history.numerals`).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Runs the checks of causal consistency and validates their witnesses."""
 
-from __future__ import annotations
-
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Options
 from tracekit.results import CheckResult

@@ -1,7 +1,5 @@
 """PRAM against its definition on small programs, and its two patterns."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 

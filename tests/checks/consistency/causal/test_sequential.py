@@ -2,8 +2,6 @@
 the budget.
 """
 
-from __future__ import annotations
-
 import random
 
 import numpy as np

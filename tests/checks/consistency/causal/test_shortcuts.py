@@ -2,8 +2,6 @@
 linearizations.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from random import Random
 

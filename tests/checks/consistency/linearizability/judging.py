@@ -1,7 +1,5 @@
 """Runs the linearizability check on a trace."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.checks.consistency.histories import trace_of

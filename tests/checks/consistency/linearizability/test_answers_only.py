@@ -2,8 +2,6 @@
 begun.
 """
 
-from __future__ import annotations
-
 import random
 from itertools import product
 from pathlib import Path

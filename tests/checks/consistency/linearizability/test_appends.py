@@ -1,7 +1,5 @@
 """Appends: reads show their order, and orders that nobody reads are not different states."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import replace

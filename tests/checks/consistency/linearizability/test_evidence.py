@@ -2,8 +2,6 @@
 corpora.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 import time

@@ -1,7 +1,5 @@
 """Jepsen's workloads by name, in the form in which Jepsen records them."""
 
-from __future__ import annotations
-
 import json
 from itertools import product
 from pathlib import Path

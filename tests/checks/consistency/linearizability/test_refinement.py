@@ -2,8 +2,6 @@
 many timeouts.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 from pathlib import Path

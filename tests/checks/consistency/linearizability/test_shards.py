@@ -1,7 +1,5 @@
 """Searching keys in shards gives what searching them in turn does, on any number of processors."""
 
-from __future__ import annotations
-
 import os
 import random
 from typing import Any

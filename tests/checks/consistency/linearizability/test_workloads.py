@@ -1,7 +1,5 @@
 """What the usual workloads promise: jobs, ids, accounts, and sets and counters that converge."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

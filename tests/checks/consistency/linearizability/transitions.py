@@ -1,7 +1,5 @@
 """State transitions that tests compare the search with."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.checks.consistency.subhistories import Subhistories

@@ -1,7 +1,5 @@
 """Builds a history from a list of calls, and checks it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tracekit.analysis.whole import analyze

@@ -5,8 +5,6 @@ As a script, it counts how many of them each check decides:
 python -m tests.checks.consistency.reads_from.store [--calls 200] [CHECK...]
 """
 
-from __future__ import annotations
-
 import argparse
 import random
 import sys

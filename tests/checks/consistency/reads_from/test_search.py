@@ -1,7 +1,5 @@
 """The session models on histories in which values are written more than once."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from itertools import product

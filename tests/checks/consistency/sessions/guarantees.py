@@ -1,7 +1,5 @@
 """Maps each session check to the oracle's guarantees."""
 
-from __future__ import annotations
-
 from tests.oracle.sessions import MR, MW, RYW, WFR
 from tracekit.checks.consistency.session_checks import (
     monotonic_reads,

@@ -1,7 +1,5 @@
 """Staleness against its definitions; declared bounds; the k of a history; clocks."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import replace

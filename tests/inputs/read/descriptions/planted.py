@@ -1,7 +1,5 @@
 """For each verb, a correct log and a bug that is planted in its own words."""
 
-from __future__ import annotations
-
 from tests.inputs.read.descriptions.support import LEADER
 
 VOTE = "votes for {candidate} in {term} => vote"

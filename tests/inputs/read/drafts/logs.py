@@ -3,8 +3,6 @@
 They write to the current folder.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

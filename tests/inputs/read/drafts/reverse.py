@@ -7,8 +7,6 @@ violated. A correct log must never be violated, unless the damage left no trace 
 which lost line or clock difference would explain it. The exit code is 1 if any of this fails.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections import Counter

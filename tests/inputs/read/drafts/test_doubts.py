@@ -1,7 +1,5 @@
 """A draft that guesses wrongly must ask, and must not lead to a wrong verdict."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """One run in many clothes: the draft must pass the correct run and catch the faulty one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

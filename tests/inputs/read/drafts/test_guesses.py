@@ -1,7 +1,5 @@
 """No choice of a draft decides a verdict in silence."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -2,8 +2,6 @@
 lead to.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A queue may deliver a job again. Only attempts that are seen to overlap are a violation."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

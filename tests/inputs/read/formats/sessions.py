@@ -2,8 +2,6 @@
 the readers.
 """
 
-from __future__ import annotations
-
 import json
 import struct
 from collections.abc import Callable

@@ -2,8 +2,6 @@
 parsers make of them.
 """
 
-from __future__ import annotations
-
 import json
 from random import Random
 

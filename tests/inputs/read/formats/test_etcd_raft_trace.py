@@ -1,7 +1,5 @@
 """The etcd Raft library's state trace: reading, matching by content, and terms by replay."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

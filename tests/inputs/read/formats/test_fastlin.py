@@ -1,7 +1,5 @@
 """fastlin's histories, by the source's own files and by hand-made lines."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

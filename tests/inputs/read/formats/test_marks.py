@@ -1,7 +1,5 @@
 """What etcd and ZooKeeper servers say about themselves."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Logs in JSON Lines and CSV: what is read, and what is set aside where."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The formats of AWDIT, Plume, PolySI, Cobra and dbcop."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import struct

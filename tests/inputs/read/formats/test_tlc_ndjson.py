@@ -1,7 +1,5 @@
 """Messages with vector clocks in JSON Lines: a recorded run, hand-made lines, damaged files."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

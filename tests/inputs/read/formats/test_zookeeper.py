@@ -2,8 +2,6 @@
 and damaged.
 """
 
-from __future__ import annotations
-
 import gzip
 import shutil
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Splits a real ZooKeeper transaction log into transactions, and builds new logs from them."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 from pathlib import Path

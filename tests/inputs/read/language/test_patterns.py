@@ -1,7 +1,5 @@
 """A pattern in a mapping means what it means to Python's `re`, whichever engine matches it."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Reads a log with a mapping, and lists the fields of the trace's events."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -3,8 +3,6 @@
 The functions write to the current folder.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import tracekit

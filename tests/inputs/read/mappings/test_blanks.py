@@ -2,8 +2,6 @@
 success.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

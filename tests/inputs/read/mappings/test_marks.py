@@ -1,7 +1,5 @@
 """The table [servers.marks], and the marks of the built-in mappings. We wrote these lines."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Recorded systems, read and checked: the verdicts that the corpora's manifest states."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

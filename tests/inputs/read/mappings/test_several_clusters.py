@@ -1,7 +1,5 @@
 """Logs that hold several tests or clusters."""
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Times that go back, that lack a date or a zone, or that are rounded."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from pathlib import Path
 from random import Random

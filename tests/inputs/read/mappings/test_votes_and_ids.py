@@ -3,8 +3,6 @@
 We wrote these logs.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -7,8 +7,6 @@ After adding a splitter, compare it with the whole analysis:
 ``python -m tests.analysis.parts.compare sample_traces/paxos*.parquet``.
 """
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 from fnmatch import fnmatchcase

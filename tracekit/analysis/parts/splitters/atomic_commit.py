@@ -1,7 +1,5 @@
 """Splitters for the rules of atomic commitment. Transactions share only the failures."""
 
-from __future__ import annotations
-
 from tracekit.analysis.parts.splitter import Partitioner, Splitter
 from tracekit.analysis.parts.splitters.choosing import by, columns, keeps_order, of_domain, stops
 from tracekit.base.arrays import Bool

@@ -1,7 +1,5 @@
 """Ways to choose and label rows and columns, which the splitters of several families share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from fnmatch import fnmatchcase
 

@@ -5,8 +5,6 @@ Linearizability is local: a history is linearizable if that of each object is (H
 one part, unless the ladder decides them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Splitters for the rules of distributed hash tables. Every part has all changes of the ring."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Splitters for the rules of locks. Locks are independent, so one busy lock stays in one part."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import SHARED, Labels, Partitioner, Splitter, labels_of

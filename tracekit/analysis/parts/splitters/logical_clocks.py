@@ -6,8 +6,6 @@ The gaps between kept rows stay open, because they tell the checks that clocks m
 there. Each window infers which events tick. If the windows disagree, the result is unknown.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import (

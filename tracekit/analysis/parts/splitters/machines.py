@@ -1,7 +1,5 @@
 """Splitters for the rules of replicated state machines and of Zab. Each rule has its own column."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import numpy as np

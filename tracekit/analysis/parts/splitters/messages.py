@@ -5,8 +5,6 @@ the horizon, and all but the newest undelivered ones. A receive whose send is fo
 checks unknown.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import (

@@ -1,7 +1,5 @@
 """Splitters for the rules of partitions, which are independent of each other."""
 
-from __future__ import annotations
-
 from tracekit.analysis.parts.splitter import Partitioner, Splitter
 from tracekit.analysis.parts.splitters.choosing import (
     by,

@@ -3,8 +3,6 @@
 Instances are independent, apart from the steps that are taken for all of them.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from tracekit.analysis.parts.splitter import Partitioner, Splitter

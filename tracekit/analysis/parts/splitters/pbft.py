@@ -3,8 +3,6 @@
 A request has no sequence number yet, so the rules that read requests go by digest.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from tracekit.analysis.parts.splitter import Partitioner, Splitter

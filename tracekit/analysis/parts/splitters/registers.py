@@ -15,8 +15,6 @@ An update whose outcome is unknown may take effect at any later time, but only o
 is if nothing that is forgotten can have needed it, and is *spare* if something may have.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, last_of_each

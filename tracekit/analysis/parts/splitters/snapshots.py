@@ -6,8 +6,6 @@ That one gives each process its color, and shows which numbers have been used. A
 with all messages that were in flight while it was taken.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import (

@@ -3,8 +3,6 @@
 Those that compare a watch with the changes of the store need all changes.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import SHARED, Labels, Partitioner, Splitter, labels_of

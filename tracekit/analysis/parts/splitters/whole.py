@@ -4,8 +4,6 @@ The measurements of requests are facts about the whole run, such as percentiles,
 added up from parts.
 """
 
-from __future__ import annotations
-
 from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.splitters.choosing import columns, of_domain, stops
 from tracekit.base.arrays import Bool

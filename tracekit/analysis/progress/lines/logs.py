@@ -14,8 +14,6 @@ so a stall can be measured up to line 900. A stretch has a limited size, however
 A recording without other lines, such as a Parquet file, is treated as one line for each event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cached_property, partial
 

@@ -5,8 +5,6 @@ shutdown hook logs while the process dies. And a new process may die like the ol
 get further than that one did.
 """
 
-from __future__ import annotations
-
 import re
 
 import numpy as np

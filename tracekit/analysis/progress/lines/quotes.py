@@ -4,8 +4,6 @@ The most frequent line is usually a heartbeat. What tells the story is a line th
 becomes much more frequent, where progress stopped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 

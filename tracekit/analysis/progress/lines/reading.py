@@ -1,7 +1,5 @@
 """Adds what the run knows to a table of lines: their events, writers and times on its clock."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

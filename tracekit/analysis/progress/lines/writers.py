@@ -1,7 +1,5 @@
 """Finds who wrote each line of a shared log, by learning from the lines that gave events."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Lists the outages in servers' logs, and finds the servers that have died."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import numpy as np

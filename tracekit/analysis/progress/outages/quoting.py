@@ -5,8 +5,6 @@ that were as frequent in healthy times rank last. A peer that merely does not an
 that runs and refuses, since a majority may do without the first but not without both.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

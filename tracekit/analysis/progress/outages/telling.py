@@ -1,7 +1,5 @@
 """Says how an outage began and how it ended."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ be checked by hand. It is a topological sort of the saturated order that emits e
 possible.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 

@@ -16,8 +16,6 @@ The rules here take it as known which write each read saw. `session_checks` firs
 recording shows about that, and searches with `reads_from` if values repeat.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

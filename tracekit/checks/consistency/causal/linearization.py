@@ -4,8 +4,6 @@ The times only suggest an order. It counts if it keeps each session's order and 
 the latest write, so wrong clocks can make the shortcut fail but never make it pass.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, concat, inverse_permutation, order_by

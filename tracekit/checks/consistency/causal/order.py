@@ -27,8 +27,6 @@ describe it.
 Start with `causal_order_of`. Costs are for n operations in k chains.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from functools import cached_property
 from typing import Any

@@ -26,8 +26,6 @@ are real, and `Conflicts.reason` says why there may be more.
 Start with `CausalPast.conflicts`. A node's *place* is its index in the topological order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -23,8 +23,6 @@ Start with `saturate`. The graph has a node for each of n operations, and k *cha
 operations of one client in order. A *reads-from* edge leads from a write to a read of its value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The check `consistency.sequential`: one order of all operations that keeps session order."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Searches for an order of all operations that keeps session order and explains every read."""
 
-from __future__ import annotations
-
 from itertools import count
 
 import numpy as np

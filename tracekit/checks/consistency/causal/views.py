@@ -25,8 +25,6 @@ Start with `Views.fits`. The loop that removes operations is `peel` in
 `tracekit.kernels.consistency.causal_views`. `Views.refute` turns a failure into a proof.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from dataclasses import replace
 

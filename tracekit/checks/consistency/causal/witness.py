@@ -12,8 +12,6 @@ search from r(x, 1) may move forward in its session for free. It reaches r(y, 1)
 returns to r(x, 1) over a second. The witness shows those four operations and leaves out w(z, 1).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 from typing import Any

@@ -1,7 +1,5 @@
 """Says and pictures how the final reads of a key differ, and which replicas lag behind."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

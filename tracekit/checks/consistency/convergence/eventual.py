@@ -14,8 +14,6 @@ asks whether they show enough for a pass (`_why_undecided`). The check also meas
 became visible.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Any

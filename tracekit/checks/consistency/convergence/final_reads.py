@@ -1,7 +1,5 @@
 """Final reads: what each replica returns for each key after the last write of that key."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, replace
 

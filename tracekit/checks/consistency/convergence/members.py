@@ -9,8 +9,6 @@ Two final reads agree here, and that says nothing about replica2. Only a replica
 for good, or has left, need not be heard from.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import numpy as np

@@ -11,8 +11,6 @@ Anything else is a string, and so is a document: several lines that do not begin
 Whatever is not known to be unordered keeps its order.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Hashable, Iterator, Sequence
 from enum import Enum

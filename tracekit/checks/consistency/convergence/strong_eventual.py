@@ -1,7 +1,5 @@
 """Strong eventual consistency: replicas that delivered the same updates are in the same state."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

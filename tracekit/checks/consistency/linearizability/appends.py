@@ -13,8 +13,6 @@ on the operations around the first conflict.
 A log is treated as the string of its entries' JSON, with a comma after each.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -25,8 +25,6 @@ key to pass, and some result that could have been wrong (`_why_vacuous`). Anythi
 search that runs out of budget, is UNKNOWN with a reason.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Chooses the method that decides each key, and records which one it was and why."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -3,8 +3,6 @@
 It has the operations around the culprit, and an order that fits the rest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ key is judged again under the more lenient readings that the history points to (
 `tracekit.checks.consistency.initial`).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

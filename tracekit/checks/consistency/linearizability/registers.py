@@ -29,8 +29,6 @@ Start with `decide`. The functions from `_find_stale_read_of_key` on only explai
 blame the read whose response first makes the history non-linearizable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import KW_ONLY, replace
 from functools import partial

@@ -9,8 +9,6 @@ An update that never completed has no revision. If a read saw a value that only 
 written, it is placed right before the first such read.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by, unique

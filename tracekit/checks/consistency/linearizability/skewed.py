@@ -25,8 +25,6 @@ never that the history is linearizable, so any other outcome is UNKNOWN.
 Start with `allow_for_skew`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -5,8 +5,6 @@ visible, and in what "latest" means. Relations are matrices of literals, laid ou
 `candidates`: ``relation[b, a]`` says that b is a or follows it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from itertools import pairwise
 

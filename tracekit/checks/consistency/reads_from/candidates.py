@@ -5,8 +5,6 @@ Nodes are the entries of `Sessions`, followed by one that writes every key's ini
 past of node v.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

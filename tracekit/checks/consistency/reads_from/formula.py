@@ -1,7 +1,5 @@
 """A SAT formula that is built from arrays of literals, and that knows about total orders."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import ArrayLike
 from pysat.solvers import Minicard

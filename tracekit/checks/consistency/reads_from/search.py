@@ -1,7 +1,5 @@
 """Searches for a choice of writes under which a history satisfies a model."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

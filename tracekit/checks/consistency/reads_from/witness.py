@@ -4,8 +4,6 @@ The whole proof has a case for every choice. The witness names a few reads that 
 explained, and works out one case as an example.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Each has its own notion of visibility, and needs one order of all writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

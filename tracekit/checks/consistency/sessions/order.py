@@ -4,8 +4,6 @@ The nodes are the entries of the `Sessions`, followed by auxiliary *gatherer* no
 comes after a growing set of writes, so one edge out of it replaces an edge out of each of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import KW_ONLY, replace
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Describes violations of session guarantees: who read what, and why no write order explains it."""
 
-from __future__ import annotations
-
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count

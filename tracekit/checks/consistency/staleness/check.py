@@ -1,7 +1,5 @@
 """Bounded staleness: how many versions, and how long, reads certainly lag behind."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

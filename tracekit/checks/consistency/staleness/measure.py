@@ -1,7 +1,5 @@
 """Measures how stale each read certainly was, in versions and in time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import KW_ONLY
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Reads the changes of the logs from the fields of events."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin

@@ -21,8 +21,6 @@ the decisions of leaders, which need a quorum. A *position* (`at`) is the index 
 *group* is one Raft cluster, and -1 means unknown. Read `Logs.committed` first.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

@@ -15,8 +15,6 @@ The last row shows a bug, since n2 has c there. Only a term in the row itself co
 carried over from an earlier row may be out of date, because a step-down need not be logged.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What a recording shows of each log, and where changes may be missing from it."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Which servers had stored an entry when its leader committed it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

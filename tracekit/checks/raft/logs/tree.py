@@ -25,8 +25,6 @@ A *position* (`at`) is the index of an event, with each server's events adjacent
 `EntryTree.entries` first, then `_build_tree`. The loops are in `kernels.replication.raft`.
 """
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY
 from functools import cached_property
 from typing import Any

@@ -23,8 +23,6 @@ Arrays have one value per *position*, which is the index of an event, with each 
 adjacent and in order. Read `TrustedLogs.sure` first, and then `_next_confirmation`.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What several rules of Raft share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import wraps

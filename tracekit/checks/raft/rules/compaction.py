@@ -1,7 +1,5 @@
 """Section 7: log compaction."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

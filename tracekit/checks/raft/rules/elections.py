@@ -9,8 +9,6 @@ server. So no term has two leaders (`election_safety`). In a cluster of three::
     n3 leads term 4                             breaks election_safety
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import numpy as np

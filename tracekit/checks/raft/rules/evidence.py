@@ -16,8 +16,6 @@ between the two events. Two sorts of function deal with that, each with an answe
 The sections follow the rules of `elections`, `replication` and `safety`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Section 6: cluster membership changes. See also chapter 4 of Ongaro's thesis."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 import numpy as np

@@ -11,8 +11,6 @@ they conflict (`truncate_on_conflict`). So two logs that share an entry agree up
 The other rules are about commits: one needs a majority, and is never taken back.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -15,8 +15,6 @@ Each step is checked separately, so a bug is found even in a run where it happen
 The rules compare terms and indexes in the servers' rebuilt logs, and need no shared clock.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Puts the violations of `elections`, `replication` and `safety` into words. It decides nothing."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin, order_by

@@ -1,7 +1,5 @@
 """Reads the JSON in which Docker and log collectors store each line."""
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

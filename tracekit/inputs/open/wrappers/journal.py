@@ -1,7 +1,5 @@
 """Reads the entries that journalctl prints, and works out whose messages journald has dropped."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """A log's lines while its wrappers come off, and the joining of long lines that a wrapper cut."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

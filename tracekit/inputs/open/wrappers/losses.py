@@ -1,7 +1,5 @@
 """Recognizes journald's notices of missing messages, with or without their wrapper."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Sequence

@@ -6,8 +6,6 @@ An exporter groups each batch by logger, and batches may overtake each other. Th
 therefore means nothing, so the records are sorted and numbered by time.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>
 logs/v1/logs.proto. The same file may have spans and metrics.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What OpenTelemetry's spans and log records have in common: resources, attributes and ids."""
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Mapping

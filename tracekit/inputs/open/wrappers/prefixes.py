@@ -5,8 +5,6 @@ A wrapper may say which container or host wrote each line, and when. Wrappers ne
 a match alone is often not enough.
 """
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Callable, Sequence

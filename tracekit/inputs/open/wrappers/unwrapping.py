@@ -5,8 +5,6 @@ It also splits the file into the logs of the containers or hosts that the wrappe
 A line without the wrapper, such as a frame of a stack trace, belongs to the source above it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

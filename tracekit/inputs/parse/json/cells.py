@@ -1,7 +1,5 @@
 """JSON values that stay in their text, so a whole column converts without an object for each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Builds columns of canonical JSON from byte ranges of a text in EDN or JSON, part by part."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from functools import cached_property, partial

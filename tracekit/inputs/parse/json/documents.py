@@ -3,8 +3,6 @@
 It handles arrays, indented objects, and pages of an export.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterator

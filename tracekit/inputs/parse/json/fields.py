@@ -3,8 +3,6 @@
 A reader skips a record that raises `MALFORMED`.
 """
 
-from __future__ import annotations
-
 MALFORMED = (AttributeError, LookupError, TypeError, ValueError)
 """The exceptions raised by a record that is not JSON or has an unexpected shape."""
 

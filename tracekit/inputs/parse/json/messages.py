@@ -1,7 +1,5 @@
 """The message of a JSON line: the text that a logger was given, beside the keys that it adds."""
 
-from __future__ import annotations
-
 import pyarrow as pa
 import pyarrow.compute as pc
 

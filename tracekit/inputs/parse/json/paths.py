@@ -3,8 +3,6 @@
 It stays text, so that nothing is rounded or respelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from functools import cached_property, partial
 from itertools import pairwise

@@ -5,8 +5,6 @@ loggers and `printf` write in its place, so a record means the same in a small f
 one.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection

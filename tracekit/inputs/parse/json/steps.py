@@ -1,7 +1,5 @@
 """Parses paths into nested values, such as ``entries[0].term``, and follows them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple

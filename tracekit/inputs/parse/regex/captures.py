@@ -5,8 +5,6 @@ backtracking kernel finds them. Every string that it does not decide within a fe
 left to RE2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -3,8 +3,6 @@
 RE2 matches them, so any expression takes linear time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from functools import partial

@@ -5,8 +5,6 @@
 Each item ends with a match, and begins with whatever separates it from the previous one.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

@@ -1,7 +1,5 @@
 """Finds all matches of a regular expression in a file, and returns their positions as arrays."""
 
-from __future__ import annotations
-
 import re
 from itertools import accumulate, chain, pairwise
 

@@ -3,8 +3,6 @@
 RE2 takes a step for each byte, while a kernel looks for a word at dozens of positions at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 
 import numpy as np

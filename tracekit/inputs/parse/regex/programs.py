@@ -3,8 +3,6 @@
 Only the structure is parsed here. RE2 itself says which characters each atom matches.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import NamedTuple

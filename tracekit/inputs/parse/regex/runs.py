@@ -3,8 +3,6 @@
 Replacing those with RE2 takes ten times as long, so it is then done only once for each group.
 """
 
-from __future__ import annotations
-
 import string
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Finds the lines that belong to each failure, so that `reasons` can choose among them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple

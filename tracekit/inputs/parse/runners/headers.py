@@ -1,7 +1,5 @@
 """Recognizes the lines that a test runner writes, also behind the time that a CI service adds."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from functools import cache

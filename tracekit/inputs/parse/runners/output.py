@@ -1,7 +1,5 @@
 """What a test runner's output says: its tests, whose each line is, and why tests have failed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Tells which test is running, from one header to the next."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from tracekit.inputs.parse.runners.headers import BEGINNINGS, Header

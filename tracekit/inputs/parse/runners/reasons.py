@@ -3,8 +3,6 @@
 Each `find_` function takes the lines of one test, and returns positions among them.
 """
 
-from __future__ import annotations
-
 import re
 
 import numpy as np

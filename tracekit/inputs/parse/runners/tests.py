@@ -13,8 +13,6 @@ tester of MIT's labs prints a banner and ``... Passed``. It starts its servers b
 a test's lines begin where the previous test ended.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Removes what other programs wrap around a runner's lines. Each line keeps its position."""
 
-from __future__ import annotations
-
 import re
 
 import numpy as np

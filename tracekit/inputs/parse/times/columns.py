@@ -1,7 +1,5 @@
 """Reads a column of times whose spelling nobody has declared."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

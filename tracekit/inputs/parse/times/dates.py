@@ -12,8 +12,6 @@ month and so on. The digits at those offsets are then converted for all values o
 once.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Finds the time in lines that all spell it in the same way."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
 

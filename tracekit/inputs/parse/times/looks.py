@@ -3,8 +3,6 @@
 This module is cheap to import, so every file can be asked whether it may have times.
 """
 
-from __future__ import annotations
-
 FIELDS = ("time", "time_ns", "time_us", "time_ms", "time_s", "time_days")
 COLUMNS = (*FIELDS, "timestamp", "ts", "@timestamp", "datetime", "asctime", "@t", "event_time")
 """The usual names of a column with each line's time."""

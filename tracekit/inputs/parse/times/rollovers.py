@@ -9,8 +9,6 @@ Several logs may have been concatenated. At a seam between them
 (`tracekit.order.precedence.evidence`), the times may go back without any clock doing so.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import datetime, timedelta
 from itertools import pairwise

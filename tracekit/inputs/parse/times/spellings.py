@@ -4,8 +4,6 @@ pandas can name formats too, but takes longer to import than most analyses, and 
 without a year or with a short one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import partial

@@ -1,7 +1,5 @@
 """Finds the time in the lines of a server's log, whichever logging library wrote them."""
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

@@ -1,7 +1,5 @@
 """Finds the name of the zone that follows the time of a line, as in ``10:00:01 CET``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 

@@ -5,8 +5,6 @@ in the middle of the line, something starts as the lines of this log do. A reade
 record looks like.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from functools import cached_property, lru_cache, reduce

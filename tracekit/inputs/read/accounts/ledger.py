@@ -28,8 +28,6 @@ Readers pass line numbers, which start at `Ledger.offset`. An *index* counts fro
 not one record per line, the ledger counts records or table rows in the same way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property

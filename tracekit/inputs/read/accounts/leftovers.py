@@ -7,8 +7,6 @@ the words of an event (the ``signs`` in ``words.toml``). Stack traces, banners a
 neither.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import cache, lru_cache

@@ -4,8 +4,6 @@ A log may have thousands of shapes and hundreds of models. So each comparison fi
 models that cannot fit.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """Finds the lines that show a logical clock, or name a run's key, transaction or other object."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """Collects the input that a reader skips."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import pyarrow as pa

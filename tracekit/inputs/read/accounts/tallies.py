@@ -3,8 +3,6 @@
 A log that is read in pieces adds up their numbers and words the sum.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from tracekit.base.statements import Assumed, Statement, facts_of

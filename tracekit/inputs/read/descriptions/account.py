@@ -1,7 +1,5 @@
 """Says what became of each line of a described log, to reveal a wrong or too narrow template."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The columns that a line's right side can use: those of JSON, a table, or ``key=value`` pairs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from dataclasses import replace

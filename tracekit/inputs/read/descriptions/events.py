@@ -3,8 +3,6 @@
 A value that contradicts its meaning is an error.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

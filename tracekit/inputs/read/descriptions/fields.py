@@ -3,8 +3,6 @@
 They come from its settings, the placeholders, ``*``, the headers above it, and the file.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace

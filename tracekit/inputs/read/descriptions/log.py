@@ -1,7 +1,5 @@
 """The lines of one log, and the operations on their rows that all later steps share."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 from typing import Any

@@ -1,7 +1,5 @@
 """Makes a `DescribedLog` of a text or a table, with the records that its description asks for."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Finds the word with which each described line says how its call ended, and labels it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase

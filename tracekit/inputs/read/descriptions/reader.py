@@ -1,7 +1,5 @@
 """Reads one file with the lines of a mapping."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -3,8 +3,6 @@
 Those with the same verb and fields are like the lines of one template.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Gives the lines of a described log their times: from their start, a column, or their middle."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import numpy as np

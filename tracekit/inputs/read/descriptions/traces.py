@@ -1,7 +1,5 @@
 """Builds the unlinked trace of one run in one log, with the parts that every mapping uses."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -8,8 +8,6 @@ entry, not a comment, so that it cannot be overlooked: ``unsure`` withholds VIOL
 withholds HOLDS.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect
 from collections import defaultdict

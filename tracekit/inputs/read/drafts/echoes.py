@@ -3,8 +3,6 @@
 They carry its request id, so they are not other calls.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence, Set
 

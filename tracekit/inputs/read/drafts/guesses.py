@@ -3,8 +3,6 @@
 The words are in ``english/words.toml``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from functools import cache, lru_cache, reduce

@@ -3,8 +3,6 @@
 It finds how the log is written, what its columns mean, and how much of it the draft understands.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence

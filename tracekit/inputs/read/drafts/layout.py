@@ -1,7 +1,5 @@
 """Infers the shape of a text log's lines, as a regular expression whose groups are the columns."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence

@@ -4,8 +4,6 @@ Nothing here depends on what a word means. A value is recognized by its digits, 
 brackets around it, or by how it varies between lines.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator

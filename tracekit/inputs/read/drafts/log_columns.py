@@ -1,7 +1,5 @@
 """A log's columns during drafting: which role each may have, and how to write it in the mapping."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Tests a draft against itself: would an equally plausible column or label change the verdict?"""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

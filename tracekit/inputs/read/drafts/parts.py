@@ -3,8 +3,6 @@
 That is its main subject, the subjects of its other lines, and rivals for the same lines.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace

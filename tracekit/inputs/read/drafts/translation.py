@@ -4,8 +4,6 @@ The result is only a proposal, since a draft can say more than lines can.
 `tracekit.inputs.whole.guessed_lines` tests it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -15,8 +15,6 @@ subject whose rows cannot be told apart, or rows that may matter but have no mea
 ``[[otherwise]]`` table. The analysis withdraws the verdicts that depend on either.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace

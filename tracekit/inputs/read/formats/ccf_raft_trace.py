@@ -11,8 +11,6 @@ The reader relies on these facts from CCF's source (microsoft/CCF, ``src/consens
 - Messages have no ids. `raft_trace` logs the response to a vote request only at its receiver.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict

@@ -13,8 +13,6 @@ one match but not for all of them, and Arrow can neither count its steps nor sto
 a thread that is abandoned on timeout.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Callable, Sequence

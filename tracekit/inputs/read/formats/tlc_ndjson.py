@@ -8,8 +8,6 @@
 clock after the event. Messages have no ids.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

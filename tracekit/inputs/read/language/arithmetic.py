@@ -1,7 +1,5 @@
 """Offsets and ranges in the settings of numeric fields, such as ``index={a}+1..{b}``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """The verbs choose the checks: each default check whose evidence is described is required."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from tracekit.inputs.read.language.description import Description, is_met

@@ -8,8 +8,6 @@ They give the table another view, in which each corrected column has the usual n
 The draft is made from that view and applied to it, so the rest of the guess adapts to a correction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

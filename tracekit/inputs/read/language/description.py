@@ -3,8 +3,6 @@
 They say which fields each verb gets, and where those go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator
 from functools import cached_property

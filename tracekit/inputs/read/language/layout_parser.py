@@ -1,7 +1,5 @@
 """Parses how a mapping turns lines into rows: [text], [csv], templates and filters."""
 
-from __future__ import annotations
-
 import codecs
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Parses one ``TEMPLATE => VERB field=value; VERB ...``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Parses and validates a mapping file."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import tomllib

@@ -1,7 +1,5 @@
 """The text of a mapping file, which all parts of its parser share."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 Their meanings and slots become columns.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

@@ -11,8 +11,6 @@ If RE2 cannot match the result, as with look-around, a backtracking engine does,
 A pattern that only RE2 understands, such as ``\pL`` or ``[[:alpha:]]``, goes to RE2 unchanged.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import time

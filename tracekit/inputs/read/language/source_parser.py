@@ -1,7 +1,5 @@
 """Parses the entries of a mapping that say where each column of the trace comes from."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

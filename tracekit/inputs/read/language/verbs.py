@@ -1,7 +1,5 @@
 """Finds a verb among the vocabularies' verbs, the models' calls, or the full names of events."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Accounts for a mapped log's rows: which became events, and which were not understood."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Words where a mapping takes a field from, as in ``f is `op``` or `` `op` is the operation``."""
 
-from __future__ import annotations
-
 from tracekit.base.statements import Assumed, Statement
 from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.language.message_templates import MEANING

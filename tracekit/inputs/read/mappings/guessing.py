@@ -3,8 +3,6 @@
 Each other reading is the same log under a changed mapping.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace

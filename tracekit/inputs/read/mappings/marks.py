@@ -4,8 +4,6 @@ A mark is a line in which a server says how it is: that it starts, or cannot ser
 rows only after the other rows have their servers, so they change nothing about those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

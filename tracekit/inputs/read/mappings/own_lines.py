@@ -1,7 +1,5 @@
 """Tells when each line of a server's log was written, and which pasted log it belongs to."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Applies a mapping to a JSON Lines, CSV or text log."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

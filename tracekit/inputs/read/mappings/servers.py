@@ -3,8 +3,6 @@
 It gives each row of a server's log its time and the server that wrote it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import pairwise

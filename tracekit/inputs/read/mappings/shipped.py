@@ -1,7 +1,5 @@
 """The mappings that ship with tracekit. Each is a format, as in ``--from etcd-raft``."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from pathlib import Path

@@ -3,8 +3,6 @@
 Calls to a store can then become a history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 One that is nearly there may be a typo.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from dataclasses import replace

@@ -4,8 +4,6 @@ Each function takes the `names` of the columns that will be asked for. They tell
 title, and the records from an object that merely holds them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 Ties go by the alphabet, so that the order of the columns changes nothing.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

@@ -3,8 +3,6 @@
 Only rows to quote, and nested columns other than plain lists and clocks, become JSON.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import cache

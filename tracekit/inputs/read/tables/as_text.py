@@ -1,7 +1,5 @@
 """Writes a table as JSON Lines, for drafts and for readers that need text."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Gives a column of cells its type. Until then, each cell is the string that the file has."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection
 from typing import Any

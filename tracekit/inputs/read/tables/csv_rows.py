@@ -1,7 +1,5 @@
 """Splits CSV into rows of strings, piece by piece. An empty cell without quotes is null."""
 
-from __future__ import annotations
-
 import csv
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Tells a table's rows from its titles, blank rows and damaged lines."""
 
-from __future__ import annotations
-
 INSIDE_QUOTES = "the line looks like a row, but a quotation mark above it makes it part of a cell"
 BROKEN_JSON = r'"\s*:\s*["\d\[{tfn-]|^\s*\{|[\d"el\]}]\}\s*$'
 """Finds the remains of a JSON object in a line."""

@@ -1,7 +1,5 @@
 """A table whose rows are JSON objects."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import reduce
 from itertools import takewhile

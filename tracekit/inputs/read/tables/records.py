@@ -7,8 +7,6 @@ Both records have ``2`` in `node`, ``true`` in `granted`, and an empty cell in `
 strings, because CSV has nothing else.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Collection, Iterator

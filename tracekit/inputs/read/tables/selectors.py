@@ -1,7 +1,5 @@
 """Selects records by their cells, as ``event=vote granted=true`` does."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

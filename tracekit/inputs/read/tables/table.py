@@ -1,7 +1,5 @@
 """The rows of a log as a mapping sees them, and the paths that lead into their values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress

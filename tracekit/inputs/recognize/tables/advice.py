@@ -5,8 +5,6 @@ that lacks only its verbs. Verbs are never guessed here, and neither is `ignore`
 wrong one would be trusted.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ A verb ignores the fields that it does not take. So each kind of row gets every 
 subjects for which it has a column, whatever its verb will be.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 

@@ -6,8 +6,6 @@ stored      412   epoch=2  slot=7  cmd="x=1"
 every row         who (5 values), at (a time)
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Two runs of a real etcd 3.4, and what the tests ask of files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit.analysis.whole import analyze

@@ -1,7 +1,5 @@
 """Builds the requests and responses of etcd's robustness tests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 Call = tuple[dict[str, Any], dict[str, Any]]

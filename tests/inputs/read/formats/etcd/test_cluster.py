@@ -1,7 +1,5 @@
 """The files of a real cluster as one run: silent on any part of them, and not on forged ones."""
 
-from __future__ import annotations
-
 import gzip
 import random
 import re

@@ -2,8 +2,6 @@
 loses and reorders.
 """
 
-from __future__ import annotations
-
 import gzip
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Reports of etcd's robustness tests: what each kind of request means for the verdict."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Server logs as they arrive: mixed, rotated, repeated, cut off; and what a crash may undo."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

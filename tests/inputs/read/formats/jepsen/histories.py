@@ -1,7 +1,5 @@
 """Short ways to write Jepsen histories, as log lines or as EDN, and to analyze them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tracekit import analyze

@@ -1,7 +1,5 @@
 """Jepsen's log lines, by facts counted in the files, by hand-made lines, and by damaged files."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What orders a Jepsen history in real time, and who is a client."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A few spans, and the OTLP request that exports them."""
 
-from __future__ import annotations
-
 import json
 
 from tests.inputs.read.formats.tracing.spans import otlp, span

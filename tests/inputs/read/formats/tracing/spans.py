@@ -1,7 +1,5 @@
 """Small exports of spans, as each tool writes them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

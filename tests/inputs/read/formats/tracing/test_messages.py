@@ -1,7 +1,5 @@
 """Columns of messages hold what the libraries for JSON and protobuf read one by one."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

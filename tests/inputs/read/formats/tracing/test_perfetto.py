@@ -1,7 +1,5 @@
 """Chrome's trace events: slices, flows, and the two ways to write a file."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Spans in protobuf, in several files, through a mapping, and with values of wrong types."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

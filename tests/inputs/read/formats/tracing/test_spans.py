@@ -1,7 +1,5 @@
 """Spans of all tools become the same events: calls and answers, lanes, what consumers take."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

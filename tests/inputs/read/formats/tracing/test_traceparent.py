@@ -1,7 +1,5 @@
 """Logs with W3C traceparents: what is found in a line, and when two lines are a message."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

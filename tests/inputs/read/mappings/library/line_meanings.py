@@ -1,7 +1,5 @@
 """Sample lines of known systems, each with the event that it should become."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Writes logs in the layouts of known systems, and analyzes them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import tracekit

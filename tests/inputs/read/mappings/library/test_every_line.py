@@ -1,7 +1,5 @@
 """What each line of a well-known system means: its state and its fields. We wrote these logs."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

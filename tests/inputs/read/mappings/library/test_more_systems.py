@@ -1,7 +1,5 @@
 """Systems whose logs we wrote from their messages, and logs of several servers that name none."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -2,8 +2,6 @@
 all its fields. Marks have their own tests.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

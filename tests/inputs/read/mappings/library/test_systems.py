@@ -5,8 +5,6 @@ while their leader was killed and restarted. In those called ``paused``, a later
 with SIGSTOP for longer than its lease.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

@@ -6,8 +6,6 @@ messages that tell who knew of these (`messages`). `handover` has what the three
 compared by index instead. Several groups in one run are only judged whole.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import (

@@ -1,7 +1,5 @@
 """Hands on the leaders of the last few terms, and what each server did in its own last few."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each

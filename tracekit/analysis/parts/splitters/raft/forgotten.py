@@ -6,8 +6,6 @@ compares them with whole runs. One event may touch several things. A rule must t
 all of them.
 """
 
-from __future__ import annotations
-
 from tracekit.analysis.parts.splitter import Forgotten
 
 

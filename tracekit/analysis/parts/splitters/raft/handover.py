@@ -3,8 +3,6 @@
 Everything here is by position in the timeline, and not by row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ server that has fallen far behind keeps its own last entries, and holds back not
 from there touches old entries.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

@@ -3,8 +3,6 @@
 It also hands on the messages by which processes have heard of what is kept.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each

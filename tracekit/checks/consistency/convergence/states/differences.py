@@ -1,7 +1,5 @@
 """Says how the states of two replicas differ: ``west lacks fig``."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 

@@ -8,8 +8,6 @@ n3. Those two, as both replicas applied them, are the story, however many update
 if one replica never got an update, that is the cause, and the order of the others proves nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """Eventual consistency by what the replicas record themselves: their last states must be equal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """What replicas record about themselves: the updates that they deliver, and their states."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import numpy as np

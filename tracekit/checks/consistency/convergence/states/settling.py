@@ -9,8 +9,6 @@ states proves nothing until each of them is known to be final::
                       |<- settle ->|
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 import numpy as np

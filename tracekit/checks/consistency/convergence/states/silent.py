@@ -1,7 +1,5 @@
 """Holds clients' reads against the last states: a read may stand in for one, or contradict it."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import numpy as np

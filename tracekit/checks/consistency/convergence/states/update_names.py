@@ -1,7 +1,5 @@
 """Names an update by the client's call that made it: ``remove 2`` says more than ``n1#40``."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by

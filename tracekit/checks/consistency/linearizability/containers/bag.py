@@ -3,8 +3,6 @@
 Each element is judged alone; only responses that the bag was empty connect them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

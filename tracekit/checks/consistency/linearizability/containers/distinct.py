@@ -8,8 +8,6 @@ Some keys are left to the search: those with open removals whose results are not
 at a stack, or with members that were added twice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

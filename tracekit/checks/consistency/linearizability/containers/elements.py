@@ -1,7 +1,5 @@
 """Groups container operations by element, and puts all keys' times on one line of positions."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from dataclasses import KW_ONLY, field, replace

@@ -7,8 +7,6 @@ without it and the first with it. No other order is possible, so the set is line
 this one respects real time.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from bisect import bisect_left

@@ -1,7 +1,5 @@
 """Priority queues with distinct elements."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

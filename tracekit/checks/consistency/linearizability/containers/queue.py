@@ -1,7 +1,5 @@
 """FIFO queues with distinct elements."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Sets in which no member is added twice or removed twice. Each member is judged alone."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Stacks with distinct elements."""
 
-from __future__ import annotations
-
 import itertools
 
 import numpy as np

@@ -8,8 +8,6 @@ more until it gets past that point, limited only by the budget. It reports a vio
 configuration was dropped on the way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 

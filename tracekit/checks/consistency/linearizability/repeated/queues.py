@@ -34,8 +34,6 @@ rules keep the configurations few:
 This is Python rather than a kernel, because sets of members are integers of arbitrary length.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping
 

@@ -21,8 +21,6 @@ top member, which links to those below it, together with the open operations tha
 This is Python rather than a kernel, because stacks share their lower parts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 

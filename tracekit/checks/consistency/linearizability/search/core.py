@@ -23,8 +23,6 @@ few candidates (16 events before the violation, 64, 256, ...) that still fails.
 Start with `core_of`. `explain_duplicate` gives a simpler proof for an append that happened twice.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import replace

@@ -6,8 +6,6 @@ Parameter Tractable Linearizability Monitoring", PLDI 2026. It visits O(n 2^k k)
 operations are pending at once.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from functools import partial

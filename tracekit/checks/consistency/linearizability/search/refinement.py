@@ -27,8 +27,6 @@ only the limits on steps and memory leave a key undecided.
 Start with `_Refinement.decide`. The turns are in `_overcome`.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence

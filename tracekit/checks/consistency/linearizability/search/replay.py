@@ -1,7 +1,5 @@
 """Turns the steps that a sweep has logged into a linearization."""
 
-from __future__ import annotations
-
 from tracekit.base.arrays import Int64
 from tracekit.kernels.linearizability import transitions as moves
 

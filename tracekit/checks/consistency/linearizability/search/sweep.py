@@ -29,8 +29,6 @@ never passes or fails for that reason.
 Start with `Sweep.run` and `Sweep._advance`. The parameter `scale` lets tests force compilation.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

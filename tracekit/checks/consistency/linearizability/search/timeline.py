@@ -1,7 +1,5 @@
 """The invocations and completions of each key, in the order in which a search visits them."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.base.arrays import Int64, order_by

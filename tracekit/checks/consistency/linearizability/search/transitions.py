@@ -1,7 +1,5 @@
 """The transitions that only Python can compute: appends, and calls of a model's step function."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import numpy as np

@@ -13,8 +13,6 @@ process and with the same values. Another spelling of the event would take the p
 instead. A single pair is not enough, since it may be an event that happened twice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import numpy as np

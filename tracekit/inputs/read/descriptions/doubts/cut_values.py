@@ -10,8 +10,6 @@ The two lines may be in different files. So each log offers to read the field wi
 notes some of them. Once the logs are joined, only the offers that fit the whole run are kept.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence

@@ -4,8 +4,6 @@ saves {value}              saves 94,75               has read 94
 keys: {position}           keys: 3, 99               has read only the first of a list
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Finds what is left of a described line that was torn, or that another writer broke into."""
 
-from __future__ import annotations
-
 import re
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """Predicts how a template's words look after damage, or in an encoding that was not known."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 It is not read, but the run is checked a second time as if it had been.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from itertools import groupby
 

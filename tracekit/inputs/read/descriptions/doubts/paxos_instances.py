@@ -3,8 +3,6 @@
 Without an instance, the slots of a replicated log look like one decision that keeps changing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

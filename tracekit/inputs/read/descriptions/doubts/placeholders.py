@@ -1,7 +1,5 @@
 """Finds the marked values that no check reads, although their author may think so."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace

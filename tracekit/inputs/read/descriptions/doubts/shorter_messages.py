@@ -1,7 +1,5 @@
 """Tells a torn line from a shorter message that each log of a run has only once."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

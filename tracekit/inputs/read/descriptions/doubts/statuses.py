@@ -9,8 +9,6 @@ is no known outcome, is read both ways. One worker's log may have only `queued` 
 `failed`. Each log therefore offers the other reading, and the joined run keeps or drops it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Tells chatter from the lines that may be events although no template has read them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import field, replace
 from functools import cached_property, partial

@@ -8,8 +8,6 @@
 So a violation stands only if it remains when such a column is taken for the process.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds the rows that a selector may be meant for, although their cells do not fit it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

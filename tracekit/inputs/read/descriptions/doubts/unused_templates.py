@@ -1,7 +1,5 @@
 """Reports a template that matches no line of any file."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

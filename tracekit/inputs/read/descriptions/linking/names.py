@@ -1,7 +1,5 @@
 """Finds the process that a name means, since a log may call it both ``3`` and ``node3``."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Decides what 0 means in a described run of Raft: the first entry, a server, or none at all."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from dataclasses import replace

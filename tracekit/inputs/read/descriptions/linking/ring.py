@@ -5,8 +5,6 @@ elm's successor is oak            node 40, successor 77 (where oak has joined)
 elm's predecessor is 12           node 40, successor 77, predecessor 12
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

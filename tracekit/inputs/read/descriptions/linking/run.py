@@ -1,7 +1,5 @@
 """Settles what no single log of a run can: whom names mean, and which send each receive has."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

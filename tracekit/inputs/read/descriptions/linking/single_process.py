@@ -3,8 +3,6 @@
 A single process always agrees with itself.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from dataclasses import replace

@@ -6,8 +6,6 @@ It looks only at the events of the snapshot algorithm, which are few beside the 
 messages.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

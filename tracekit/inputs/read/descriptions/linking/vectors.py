@@ -1,7 +1,5 @@
 """Parses the vector clocks of a run, once its processes are known."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

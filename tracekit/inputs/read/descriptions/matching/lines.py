@@ -1,7 +1,5 @@
 """Finds the first template that each line of a log matches."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import field, replace
 from functools import cached_property

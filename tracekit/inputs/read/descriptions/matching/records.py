@@ -12,8 +12,6 @@ So the *basis* of a template depends on the records. One file of a run may lack 
 it, and is then read again with the basis that the others have shown.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 RE2 matches them, so no template can take more than linear time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

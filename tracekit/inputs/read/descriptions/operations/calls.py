@@ -3,8 +3,6 @@
 It pairs responses with requests, and splits a whole call into its two events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -7,8 +7,6 @@ A null says that it is nil, and so does a selector such as ``value=``. An empty 
 missing key of JSON, is only presumed to be, so no violation may rest on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -3,8 +3,6 @@
 A call joins the transaction that its `txn` names, or else the open one of its process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The terms and indexes in a log's events. They count up while the same servers are running."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, fields
 
 import numpy as np

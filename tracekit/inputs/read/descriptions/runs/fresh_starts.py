@@ -9,8 +9,6 @@ is not enough: terms or indexes must be back at their first values. That must al
 leader or of most servers, because a single server that starts over may have lost its state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import IntEnum, auto
 from itertools import pairwise

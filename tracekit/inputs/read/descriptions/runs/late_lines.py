@@ -10,8 +10,6 @@ late, and a violation counts if it remains without them. Old servers that go on 
 new ones have begun cannot be told from them, so then no violation counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

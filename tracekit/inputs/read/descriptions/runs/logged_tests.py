@@ -1,7 +1,5 @@
 """Turns the tests in a log into runs, and marks the runs that still have several tests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

@@ -10,8 +10,6 @@ command twice. So a block counts only if it repeats what a program would not:
 The events only show where to look. Whole lines are compared, including those without a template.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial

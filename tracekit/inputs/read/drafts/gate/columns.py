@@ -1,7 +1,5 @@
 """Questions a table's draft by the names of the columns that it uses, and of those that it leaves."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -7,8 +7,6 @@
 Each event keeps the label of its row, so a violation among other rows still stands.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence

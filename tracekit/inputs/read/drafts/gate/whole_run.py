@@ -3,8 +3,6 @@
 One that leaves a check nothing to compare carries no pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ That is the longest array, together with those whose rows have like keys. A mapp
 all arrays, so the draft selects the table's rows by keys that no other row has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ A table of Raft must not pass on its elections while its ``append`` rows or its 
 nothing to the checks. Heartbeats, timers and other messages about such evidence block nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ request that the understood lines name too. Servers' lines that only repeat a cl
 replication are exempt. Another subject counts too, and so does the rest of a state with several keys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 

@@ -7,8 +7,6 @@ A draft reads `msg_id` as the message, but knows nothing of `true_time_ns`. So t
 both ways, and only the fields that it lacks are taken from the draft.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -12,8 +12,6 @@ So labeled values and the words for outcomes are taken first. Only what is left 
 be an operand without a label. `protocols.py` explains readers and their terms.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

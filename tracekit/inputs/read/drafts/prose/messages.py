@@ -3,8 +3,6 @@
 `protocols` does the same for other subjects.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import replace

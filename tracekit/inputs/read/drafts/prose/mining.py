@@ -4,8 +4,6 @@ Messages that differ only in their values share a template, as in Drain (He et a
 Those that differ in names too are read only once, but may need a template each.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress

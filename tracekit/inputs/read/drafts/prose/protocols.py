@@ -26,8 +26,6 @@ Words are separated by spaces, and ``@name`` stands for a list in ``english/word
 example, ``@hedges`` has "not", "cannot" and "will".
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -7,8 +7,6 @@ Whatever a user pastes is believed, so a guess is offered only if the rest of th
     S1 becomes leader in term 4
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ A message's meaning follows from its words in any order, so one rule covers ``lo
 ``Acquired the lock`` and ``LockAcquired``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import field, replace

@@ -1,7 +1,5 @@
 """Drafts mappings for logs of calls, with a line per operation or one per request and response."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

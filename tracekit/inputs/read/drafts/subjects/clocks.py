@@ -3,8 +3,6 @@
 Names help, but a clock is what grows by one with each event of its process.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 It also writes the lines of a mapping for processes, messages and clocks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from itertools import product
 

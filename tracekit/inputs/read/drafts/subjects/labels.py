@@ -4,8 +4,6 @@ A label has no values, so each reader here knows words that would be too vague i
 readers of prose interpret the rest. Sends and receives get their meaning beside every subject.
 """
 
-from __future__ import annotations
-
 import re
 
 from tracekit.base.spelling import split_words

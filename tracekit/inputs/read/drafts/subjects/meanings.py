@@ -1,7 +1,5 @@
 """Decides what each column of a log means in a trace, and writes that as lines of a mapping."""
 
-from __future__ import annotations
-
 import fnmatch
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ objects. A column that does so fits the protocol: a grant and its release agree 
 out terms that would otherwise clash all the time. One that does not fit is noise.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from itertools import pairwise

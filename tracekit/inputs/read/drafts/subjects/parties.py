@@ -3,8 +3,6 @@
 Names help, but a peer is whatever column has the names of other processes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from itertools import filterfalse

@@ -1,7 +1,5 @@
 """Finds the fields of protocols in a log: Raft, atomic commit, locks and partitions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from itertools import accumulate

@@ -9,8 +9,6 @@ It may have a row for each step, or a column with the whole log::
 What does not fit these forms is left out, and `omissions.evidence` then keeps the run from passing.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import chain
 from typing import NamedTuple

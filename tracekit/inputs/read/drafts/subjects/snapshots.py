@@ -3,8 +3,6 @@
 It covers markers, recorded states, channels and amounts.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter, defaultdict

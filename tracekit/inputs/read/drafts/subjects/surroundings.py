@@ -11,8 +11,6 @@ Those are messages, logical clocks, and the merges and states of replicas::
 The calls are drafted as if the rest were not there, so adding it cannot change how they are read.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cached_property
 

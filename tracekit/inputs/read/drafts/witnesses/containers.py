@@ -7,8 +7,6 @@ Any program may use verbs such as "sent", "received" and "generated". A real que
 one, hands out some of what it was given, and a real generator issues more than one id.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from tracekit.history.operations import Operations, client_rows

@@ -4,8 +4,6 @@ A draft reads a job as a lock that its worker holds. But a worker that is killed
 the queue then rightly gives the job to another. Only the end of the first attempt proves an overlap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Reads a violation's lines once more, to see what the draft took from each and what it dropped."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections.abc import Iterator, Mapping, Sequence

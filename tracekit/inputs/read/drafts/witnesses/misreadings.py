@@ -3,8 +3,6 @@
 Each test yields clauses that say what it found. A violation without any sign is plain, and stands.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations

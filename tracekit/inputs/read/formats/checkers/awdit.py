@@ -6,8 +6,6 @@ AWDIT (Møldrup & Pavlogiannis 2025) calls this format `test`. A history writes 
 values.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

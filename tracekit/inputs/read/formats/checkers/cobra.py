@@ -7,8 +7,6 @@ A record is a letter followed by big-endian numbers of 8 bytes:
     R       the transaction and the id of the write that was read, the key and the value
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -8,8 +8,6 @@ session is a list of transactions, each a list of events and the flag "committed
 flag "writes", a key, a value and the flag "succeeded".
 """
 
-from __future__ import annotations
-
 import json
 import re
 import struct

@@ -6,8 +6,6 @@ As fastlin specifies (github.com/solarrabbit99/fastlin), the value -1 means "emp
 operation ends exactly when another starts, the end comes first.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

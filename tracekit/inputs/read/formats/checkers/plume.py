@@ -5,8 +5,6 @@ Its lines have the form ``r(KEY,VALUE,SESSION,TRANSACTION)``.
 A key starts at 0, unless a transaction writes 0 to it. All aborted transactions have the number -1.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

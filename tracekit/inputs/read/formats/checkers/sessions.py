@@ -5,8 +5,6 @@ or two sessions. Transactions get no invocations, because the order of the lines
 mistaken for real time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, replace

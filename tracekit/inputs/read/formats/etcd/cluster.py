@@ -3,8 +3,6 @@
 The run has one process for each member.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

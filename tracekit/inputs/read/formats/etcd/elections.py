@@ -3,8 +3,6 @@
 The events are changes of role, and votes as messages between members.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -8,8 +8,6 @@ AppendEntries is invented.
 The two files must become one process, or no rule could relate a leader to its entries.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What an etcd server says about itself, in the words of versions 3.3 to 3.6."""
 
-from __future__ import annotations
-
 from tracekit.vocabulary.server import FATAL, NOT_SERVING, SERVING, STARTED, STOPPING, UNREACHABLE
 
 ALARM = "alarm"

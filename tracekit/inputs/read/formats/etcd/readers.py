@@ -1,7 +1,5 @@
 """Recognizes and reads the server logs and write-ahead logs of etcd."""
 
-from __future__ import annotations
-
 import re
 from itertools import chain
 from pathlib import Path

@@ -7,8 +7,6 @@ for each key that it reads or writes. That only drops constraints: if one key is
 neither is the whole store.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

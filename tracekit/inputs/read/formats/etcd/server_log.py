@@ -3,8 +3,6 @@
 No other line is parsed.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping

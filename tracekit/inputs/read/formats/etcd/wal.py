@@ -1,7 +1,5 @@
 """etcd's write-ahead log: the entries, terms, votes and commit indexes a member wrote to disk."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY

@@ -5,8 +5,6 @@ application saves and sends them after the next `Ready`. A server that crashes b
 legitimately forgets a term, a vote or entries.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The events in a state trace of etcd's Raft library."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

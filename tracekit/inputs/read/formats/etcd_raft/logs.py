@@ -19,8 +19,6 @@ If a log grows in any other way, the new entries have unknown terms, unless the 
 them. If a log contradicts a message from its own process, all of it becomes unknown.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Any
 

@@ -9,8 +9,6 @@ single change. So the result is compared with the voters that leaders use, and i
 does not explain them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import NamedTuple
 

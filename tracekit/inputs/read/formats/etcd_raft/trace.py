@@ -14,8 +14,6 @@ The reader relies on these facts from the library's source (etcd-io/raft, ``stat
 - Messages have no ids, and only a log's length is recorded. `logs` rebuilds the terms.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping

@@ -3,8 +3,6 @@
 People paste a few lines from the middle of a test, and the store was not empty there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from enum import Enum, auto

@@ -4,8 +4,6 @@ The maps come one per line or in a list. `index` is the recorded one if every op
 file order otherwise.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

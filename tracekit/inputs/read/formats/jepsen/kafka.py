@@ -6,8 +6,6 @@ The workload is ``jepsen.tests.kafka``.
 ``[:poll {key [[offset value]]}]``.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator

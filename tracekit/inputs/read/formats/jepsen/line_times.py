@@ -3,8 +3,6 @@
 They order different files, while each file keeps the order of its lines.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 They appear in ``history.txt``, a log, or a terminal.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import pairwise

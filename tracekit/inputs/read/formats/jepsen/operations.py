@@ -1,7 +1,5 @@
 """Builds the columns of a Jepsen history from its operations, written as maps or as log lines."""
 
-from __future__ import annotations
-
 import re
 
 import numpy as np

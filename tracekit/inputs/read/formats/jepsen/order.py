@@ -1,7 +1,5 @@
 """Says in Jepsen's words what `tracekit.order.precedence` decides about a history's order."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

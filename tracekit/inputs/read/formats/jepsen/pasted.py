@@ -6,8 +6,6 @@ A checker cites only a few operations of a history. They can prove a violation, 
 is none.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

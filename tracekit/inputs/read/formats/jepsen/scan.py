@@ -6,8 +6,6 @@ Values stay text until the end, because only the complete history shows whether 
 transactions or the pairs of jepsen.independent.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -6,8 +6,6 @@ Jepsen prints the command line and the test's map at the start of ``jepsen.log``
 are named ``store/TEST/TIME/``, and Maelstrom names a test after its workload.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import replace

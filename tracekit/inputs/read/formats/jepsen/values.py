@@ -3,8 +3,6 @@
 They are transactions, keys of jepsen.independent, or plain values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

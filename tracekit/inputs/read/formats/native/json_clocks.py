@@ -1,7 +1,5 @@
 """Vector clocks in JSON: objects keyed by process, or lists in the declared order of processes."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress

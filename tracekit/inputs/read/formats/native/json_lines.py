@@ -3,8 +3,6 @@
 Only the odd lines become Python objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any, NamedTuple
 

@@ -26,8 +26,6 @@ Read `Values.add` and `Values.column` first. `Objects` does the same for transac
 `Values` for each member of their micro-operations.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Callable, Iterable, Mapping

@@ -1,7 +1,5 @@
 """The metadata lines of a log: what the run declares, and whether the log was closed."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any, NamedTuple

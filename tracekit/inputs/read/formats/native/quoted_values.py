@@ -4,8 +4,6 @@ In a table, `value` holds JSON text. pandas and DuckDB write that text as a stri
 ``1`` becomes ``"1"``, and the string ``"a"`` becomes ``"\\"a\\""``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace

@@ -7,8 +7,6 @@ The file needs no footer, and a last line that was only partly written is skippe
 before it is missing.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from bisect import bisect_right

@@ -3,8 +3,6 @@
 An empty cell without quotes is absent. Vector clocks, lists and transactions are JSON.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from itertools import takewhile

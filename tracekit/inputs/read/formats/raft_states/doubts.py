@@ -1,7 +1,5 @@
 """Finds what is suspicious in state lines, although it proves no violation."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from itertools import pairwise

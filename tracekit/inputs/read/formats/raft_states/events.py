@@ -1,7 +1,5 @@
 """Turns the successive states of a cluster's servers into events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Splits many state lines into columns, so that a value that recurs is parsed only once."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ One file does not show which of its votes are real (`half_steps`), since that de
 candidate and who won. So each file keeps its lines, and all are translated again together.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -14,8 +14,6 @@ If each server has a file of its own, only their clocks say who had won by then.
 so a vote for the winner then also counts if it breaks no rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby, pairwise
 

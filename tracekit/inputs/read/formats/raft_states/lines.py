@@ -1,7 +1,5 @@
 """Parses state lines. The manual's page on ``raft-states`` defines the format."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from datetime import UTC, datetime

@@ -10,8 +10,6 @@ to stop. A step between the last two is saved to the old disk, and nobody hears 
 The checksums tell this from a server that failed to save term 5, whose disk would not have changed.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence

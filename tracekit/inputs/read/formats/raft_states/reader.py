@@ -1,7 +1,5 @@
 """Reads a test's output, in which state lines lie among the program's other lines."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The attributes of spans. Each name becomes a column."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

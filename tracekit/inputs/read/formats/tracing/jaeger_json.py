@@ -4,8 +4,6 @@ See `jaeger <https://github.com/jaegertracing/jaeger>`_, internal/uimodel/model.
 microseconds.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from itertools import count

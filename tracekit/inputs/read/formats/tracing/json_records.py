@@ -3,8 +3,6 @@
 A gigabyte document is thus never in memory at once.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sized
 from contextlib import closing

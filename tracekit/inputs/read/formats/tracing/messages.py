@@ -1,7 +1,5 @@
 """Reads many protobuf or JSON messages of one type, field by field, without an object for each."""
 
-from __future__ import annotations
-
 import binascii
 from collections.abc import Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>
 trace/v1/trace.proto.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

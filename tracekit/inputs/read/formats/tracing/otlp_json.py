@@ -8,8 +8,6 @@ long integers are strings. Writers that use protobuf's own JSON mapping have bas
 instead. Tempo writes ``batches`` for ``resourceSpans``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

@@ -8,8 +8,6 @@ trace/v1/trace.proto. Its classes parse only whole messages, so this module walk
 itself, and parses a file of any size in pieces.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import closing, suppress

@@ -5,8 +5,6 @@ Threads become processes, slices spans, and flows messages.
 See "Trace Event Format", Chromium project. Times are in microseconds, on one clock.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import replace

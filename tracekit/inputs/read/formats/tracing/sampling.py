@@ -1,7 +1,5 @@
 """Finds the signs that a tracer kept only some of its spans."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextlib import suppress

@@ -3,8 +3,6 @@
 A call's two ends may be in different files, so messages are rematched.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

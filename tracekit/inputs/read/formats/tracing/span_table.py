@@ -3,8 +3,6 @@
 The table is for merging, exporting, or reading with a mapping.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc

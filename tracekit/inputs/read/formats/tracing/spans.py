@@ -5,8 +5,6 @@ response is received when the client's span ends, but only if the server's had e
 a server may continue after responding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

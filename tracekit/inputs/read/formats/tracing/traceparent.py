@@ -5,8 +5,6 @@ header value, so two processes that log the same value have exchanged a message.
 not recorded, so we assume that the process that logged the value first is the sender.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

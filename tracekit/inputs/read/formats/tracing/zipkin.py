@@ -6,8 +6,6 @@ microseconds. Client and server may share a call's id, in which case the server'
 in parts, which Zipkin merges by id and endpoint.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import compress
 from pathlib import Path

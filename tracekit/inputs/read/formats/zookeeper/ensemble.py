@@ -5,8 +5,6 @@ transaction carries the leader's time, so it cannot be placed among the lines of
 log.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """ZooKeeper's server log at level INFO: starts, elections, leaders, and how followers caught up."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

@@ -4,8 +4,6 @@ A file consists of a 16-byte header, records (see `tracekit.kernels.binary.zooke
 preallocated zeros. A snapshot contributes only the zxid in its name.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

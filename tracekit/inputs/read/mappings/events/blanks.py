@@ -5,8 +5,6 @@ without a result returned nil. Any other call that lacks a value is not understo
 been any call.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import NamedTuple

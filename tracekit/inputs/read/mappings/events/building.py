@@ -1,7 +1,5 @@
 """Builds the trace of a mapped log from its events."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 That is which receive belongs to which send, and what a snapshot found in them.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

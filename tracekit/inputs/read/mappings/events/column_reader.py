@@ -1,7 +1,5 @@
 """Computes the columns of a trace from the table of a log, as a mapping's sources say."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial, reduce

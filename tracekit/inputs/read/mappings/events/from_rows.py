@@ -1,7 +1,5 @@
 """Turns a log's rows into events: one per row, several, or an invocation and its completion."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Removes the placeholder that many implementations of Raft keep at index 0 of their logs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pyarrow.compute as pc

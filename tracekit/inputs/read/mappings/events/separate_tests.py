@@ -7,8 +7,6 @@ separates them all. A subtest or a parallel test is a weak sign. It separates no
 violation must not depend on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Groups a database's log of one row per statement into one operation per transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Puts a mapped log's times on one axis, and records the assumed unit, day, year and zone."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds a CSV file's header and delimiter from a mapping's column names, and reads its table."""
 
-from __future__ import annotations
-
 import csv
 from collections import Counter
 from collections.abc import Sequence

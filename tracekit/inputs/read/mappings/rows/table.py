@@ -1,7 +1,5 @@
 """Reads a log's table as a mapping's layout describes it, and skips lines that are not rows."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import partial
