@@ -305,9 +305,7 @@ def test_kernels_use_numpy_only() -> None:
         if path.name == "engine.py" or path.parent.name == "compiled":
             continue
         for line, name in imports_of(path):
-            assert name.split(".")[0] in ("__future__", "typing", "numpy", "tracekit"), (
-                f"{path}:{line}: {name}"
-            )
+            assert name.split(".")[0] in ("typing", "numpy", "tracekit"), f"{path}:{line}: {name}"
 
 
 def test_help_imports_nothing_heavy() -> None:

@@ -193,6 +193,7 @@ def test_a_client_may_have_annotations_that_only_a_type_checker_resolves():
         def write(self, key: Key, value: Value) -> None:  # noqa: F821
             pass
 
-    with Recording() as recording:
-        recording.wrap(Store()).write("x", 1)
-        assert len(recording.trace()) == 2
+    recording = Recording()
+    recording.wrap(Store()).write("x", 1)
+    assert len(recording.trace()) == 2
+    recording.close(check=False)

@@ -127,7 +127,7 @@ class Result(RunResult):
         scene = choose_scene(self, violation, around=around, where=where, cut=cut)
         return Diagram(scene, to_scale=to_scale).draw()
 
-    def to_networkx(self, *, guesses: bool = False) -> nx.DiGraph[str]:
+    def to_networkx(self, *, guesses: bool = False) -> nx.DiGraph:
         """The happens-before graph of the named events. See `HappensBefore.to_networkx`."""
         return whole_run(self).happens_before.to_networkx(guesses=guesses)
 

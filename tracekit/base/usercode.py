@@ -13,7 +13,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from tracekit.base.shipped import PACKAGE
+lazy from tracekit.base.shipped import PACKAGE
 
 _numbers = count(1)
 _folders: list[Path] = []

@@ -5,7 +5,6 @@ from typing import Any
 import click
 
 from tracekit.base import shell
-from tracekit.base.redaction import redact_path
 from tracekit.base.usercode import names_file
 from tracekit.base.words import listed
 from tracekit.cli.completion import offer
@@ -15,6 +14,7 @@ from tracekit.errors import TracekitError
 lazy from tracekit.analysis.result import RunResult
 lazy from tracekit.api.own_protocols import choose_protocol
 lazy from tracekit.api.simulate import try_seeds
+lazy from tracekit.base.redaction import redact_path
 lazy from tracekit.protocols import (
     MAX_NODES,
     Protocol,

@@ -702,7 +702,7 @@ class HappensBefore:
                 cycles.append(np.array(chain[seen[p] :], np.int64))
         return tuple(cycles)
 
-    def to_networkx(self, *, guesses: bool = False) -> nx.DiGraph[str]:
+    def to_networkx(self, *, guesses: bool = False) -> nx.DiGraph:
         """A graph of named events whose edges have a reason, such as ``message 207``.
 
         Use it for small traces. Each node has its ``row``, ``process``, ``seq`` and ``kind``, and
