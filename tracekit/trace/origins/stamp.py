@@ -70,7 +70,7 @@ class Writer(NamedTuple):
         if stamp.command != self.command:
             return f"a trace that is not marked as an output of tracekit {self.command}"
 
-        names = {Path(name).name for name in self.inputs}
+        names = frozenset(Path(name).name for name in self.inputs)
         has_same_inputs = stamp.digest == self._digest_inputs() or stamp.names == names
         if alike and not has_same_inputs:
             return "a trace that is not marked as made from these inputs"
