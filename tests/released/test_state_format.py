@@ -9,6 +9,7 @@ exception is a field in ``ADDED_FIELDS``.
 import json
 import sys
 import typing
+from annotationlib import Format, get_annotations
 from collections.abc import Callable
 from dataclasses import dataclass, fields, is_dataclass
 from enum import Enum
@@ -40,6 +41,10 @@ def members(kind):
     return sorted(set(stored_fields(kind)) - set(ADDED_FIELDS.get(kind, ())))
 
 
+def annotations_of(cls):
+    return get_annotations(cls, format=Format.STRING)
+
+
 def reachable(annotation, seen):
     """Adds the classes that a value with this annotation may contain, going by the annotations of
     their fields.
@@ -56,11 +61,9 @@ def reachable(annotation, seen):
     elif is_dataclass(annotation) and annotation.__module__.startswith("tracekit."):
         seen.add(annotation)
         for name in stored_fields(annotation).values():
-            owner = next(
-                base for base in annotation.__mro__ if name in vars(base).get("__annotations__", ())
-            )
+            owner = next(base for base in annotation.__mro__ if name in annotations_of(base))
             names = {"Trace": Trace, **vars(sys.modules[owner.__module__])}
-            reachable(eval(owner.__annotations__[name], names), seen)
+            reachable(eval(annotations_of(owner)[name], names), seen)
         for subclass in annotation.__subclasses__():
             reachable(subclass, seen)
     return seen

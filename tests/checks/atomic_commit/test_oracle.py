@@ -8,7 +8,7 @@ from random import Random
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.checks.atomic_commit.judging import results
@@ -120,6 +120,7 @@ def test_the_order_of_concurrent_rows_and_the_names_do_not_matter(seed: int) -> 
 
 @examples(100)
 @given(SEEDS)
+@example(5)  # A small sample may have no violation.
 def test_a_witness_is_in_causal_order(seed: int) -> None:
     judged = trace(play(seed))
     execution = Execution(judged)
