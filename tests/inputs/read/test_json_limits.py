@@ -13,13 +13,17 @@ from tracekit.base import exact_json
 from tracekit.base.nesting import MAX_PARSED_DEPTH, NestingError, parse_json
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
-from tracekit.inputs.parse.json.records import parse_lines, parse_object, write_json
+from tracekit.inputs.parse.json.records import FEW_LINES, parse_lines, parse_object, write_json
 
 LONG = 2**64 + 1
 
 
 def nested(depth: int, inside: bytes = b"") -> bytes:
     return b"[" * depth + inside + b"]" * depth
+
+
+def parse_among_many(line: bytes) -> object:
+    return parse_lines([line] + [b"{}"] * FEW_LINES)[0]
 
 
 UNREADABLE = {
@@ -54,13 +58,13 @@ def test_brackets_in_strings_do_not_count_as_depth(string: str) -> None:
 @pytest.mark.parametrize("name", UNREADABLE)
 def test_lines_mean_the_same_in_bulk_and_alone(name: str) -> None:
     line = b'{"a":%b}' % UNREADABLE[name]
-    assert parse_lines([line]) == [parse_object(line)]
+    assert parse_among_many(line) == parse_object(line)
 
 
 @pytest.mark.parametrize("number", [str(LONG), str(-LONG), "9" * 400, "1e+16", "1e16", "1.10"])
 def test_a_number_keeps_its_spelling(number: str) -> None:
     line = f'{{"b":[{number}],"a":1}}'.encode()
-    (row,) = parse_lines([line])
+    row = parse_among_many(line)
     assert row == exact_json.loads(line)
     assert write_json(row) == line
 
