@@ -148,7 +148,7 @@ class CheckpointFile:
             # Resuming takes some whole lines of the logs, even ones that gave no event.
             if not is_device(self.path):
                 with suppress(OSError):  # Some file systems have no modes.
-                    os.fchmod(file.fileno(), 0o600)
+                    Path(file.name).chmod(0o600)
             file.writelines(contents)
 
         write_whole(self.path, write, kinds.STATE, "the state")
