@@ -1,5 +1,6 @@
 """A user's own protocol runs in the simulator, and its mistakes get plain answers."""
 
+import importlib
 import shlex
 import sys
 from dataclasses import dataclass
@@ -73,8 +74,15 @@ def test_an_unchanged_subclass_runs_as_the_reference_does(node, name):
 
 
 @pytest.mark.slow
-def test_the_recorded_command_repeats_the_run_of_a_class():
-    trace = tracekit.simulate(own.Election, nodes=4, seed=5, faults="duplication")
+def test_the_recorded_command_repeats_the_run_of_a_class(monkeypatch):
+    # A trace has a path only for a file in the project, so that it reveals no other folders.
+    Path("protocols").mkdir()
+    Path(own.__file__).copy("protocols/elections.py")
+    monkeypatch.syspath_prepend(Path("protocols").absolute())
+    node = importlib.import_module("elections").Election
+    trace = tracekit.simulate(node, nodes=4, seed=5, faults="duplication")
+    del sys.modules["elections"]
+    assert " protocols/elections.py:Election " in trace.run.command
     assert run(trace.run.command.removeprefix("tracekit ")).returncode == 0
     assert list_rows(tracekit.read_trace("run.parquet")) == list_rows(trace)
 
