@@ -177,3 +177,11 @@ def test_a_project_that_does(tmp_path: Path) -> None:
         assert tracekit.analyze(report.with_suffix(".parquet")).verdict == "violated"
     # none of the examples on the way to the smallest
     assert len(list(tmp_path.glob("out/*.html"))) == 3
+
+
+@pytest.mark.slow
+def test_a_second_failure_keeps_the_recording_of_the_first(tmp_path):
+    test = "import tracekit\ndef test_it():\n    tracekit.assert_holds('history-stale-read')\n"
+    for _ in range(2):
+        assert "1 failed" in run_pytest(tmp_path, test_it=test).stdout
+    assert len(list(tmp_path.glob("out/*.parquet"))) == len(list(tmp_path.glob("out/*.html"))) == 2

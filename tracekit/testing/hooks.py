@@ -17,6 +17,7 @@ from tracekit.api.result import CheckFailed
 from tracekit.errors import TracekitError
 from tracekit.results import Verdict
 from tracekit.testing.recording import VARIABLE, Recording
+from tracekit.trace.files.output import unused_name
 from tracekit.trace.origins.stamp import Writer
 from tracekit.trace.parquet import write_parquet
 
@@ -81,18 +82,19 @@ def write_reports(item: pytest.Item, error: BaseException) -> None:
         if failure.result is None or failure.result.execution is None:
             continue
         readable = re.sub(r"[^A-Za-z0-9_]+", "-", item.name).strip("-")[:80]
-        earlier = sum(name == "tracekit-report" for name, _ in item.user_properties)
-        name = f"tracekit-{readable}-{zlib.crc32(ascii((item.nodeid, earlier)).encode()):08x}"
+        stem = f"tracekit-{readable}-{zlib.crc32(ascii(item.nodeid).encode()):08x}"
         try:
-            path = _folder(item.config) / f"{name}.html"
-            failure.result.write_html(path)
-            saved = path.with_suffix(".parquet")
-            write_parquet(Writer("pytest", saved).stamp(failure.result.execution.trace), saved)
+            # A rare failure may never come again, so the next one must not replace it.
+            with unused_name(str(_folder(item.config) / stem), ".parquet", ".html") as name:
+                path = f"{name}.html"
+                saved = f"{name}.parquet"
+                failure.result.write_html(path)
+                write_parquet(Writer("pytest", saved).stamp(failure.result.execution.trace), saved)
         except Exception as problem:
             # in a hook it would end the whole session, and hide the finding
             failure.add_note(f"\nThe HTML report could not be written: {problem}")
         else:
-            item.user_properties.append(("tracekit-report", str(path)))
+            item.user_properties.append(("tracekit-report", path))
             failure.add_note(f"\nHTML report: {path}\nThe run:     {saved}")
 
 
