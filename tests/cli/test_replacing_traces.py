@@ -1,6 +1,7 @@
 """A command replaces only a trace that it wrote itself, and a recording only one that was named."""
 
 import shutil
+from dataclasses import replace
 
 import click
 import pyarrow.parquet as pq
@@ -9,9 +10,12 @@ import pytest
 import tracekit as library
 from tests.support.case_manifests import FOLDERS
 from tracekit.cli import analyze
+from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import unused_name
 from tracekit.trace.origins.stamp import Writer
+from tracekit.trace.parquet import write_parquet
+from tracekit.trace.run import Run
 
 SAMPLE = "history-stale-read"
 RECORD = "record sqlite --clients 1 --duration 200ms"
@@ -116,6 +120,18 @@ def test_a_trace_of_an_earlier_release_is_replaced_from_the_inputs_that_it_names
     original = library.read_trace(excerpt).run.other["tracekit.excerpt"]["original"]
     assert commands_that_replace(excerpt, [original]) == ["shrink"]
     assert commands_that_replace(excerpt, ["other.jsonl"]) == []
+
+
+@pytest.mark.parametrize(
+    ("event", "run"),
+    [({"source": "spans.parquet.pb"}, Run()), ({}, Run(clocks={"a": "recorder"}))],
+    ids=["spans", "demo"],
+)
+def test_a_recording_without_a_stamp_or_a_command_belongs_to_record(event, run, tmp_path):
+    builder = TraceBuilder()
+    builder.add({"process": "a", "kind": "internal", **event})
+    write_parquet(replace(builder.build(), run=run), tmp_path / "run.parquet")
+    assert commands_that_replace(tmp_path / "run.parquet") == ["record"]
 
 
 def test_no_command_replaces_what_a_program_saved(tmp_path):

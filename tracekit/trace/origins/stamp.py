@@ -14,12 +14,13 @@ import csv
 import hashlib
 import json
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import takewhile
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import pyarrow as pa
 import pyarrow.parquet as pq
 
 from tracekit.errors import TracekitError
@@ -27,6 +28,11 @@ from tracekit.trace.files import kinds
 from tracekit.trace.files.output import require_replaceable
 from tracekit.trace.provenance.marks import EXCERPT, OWN_PROTOCOL, STAMP
 from tracekit.trace.trace import Trace, csv_metadata_columns
+
+UNREADABLE = (
+    OSError, ValueError, LookupError, TypeError, AttributeError, RecursionError, csv.Error, pa.ArrowException,
+)  # fmt: skip
+"""What reading the metadata may raise, since anyone can write a file."""
 
 
 class Writer(NamedTuple):
@@ -65,7 +71,7 @@ class Writer(NamedTuple):
 
         try:
             stamp = _read_stamp(output, kind)
-        except ValueError, LookupError, TypeError, AttributeError, RecursionError, csv.Error:
+        except UNREADABLE:
             return "a trace whose metadata is missing or damaged"
         if stamp.command != self.command:
             return f"a trace that is not marked as an output of tracekit {self.command}"
@@ -114,14 +120,28 @@ def _read_stamp(path: Path, kind: kinds.FileKind) -> _Stamp:
     if EXCERPT in run:
         return _Stamp("shrink", names=frozenset([run[EXCERPT].get("original")]))
 
-    # `simulate` and `record` write only Parquet, and say how to repeat the run.
-    words = run.get("command", "").split()
-    if kind is kinds.PARQUET and words[:1] == ["tracekit"]:
-        return _Stamp(words[1])
-    if kind is kinds.PARQUET and OWN_PROTOCOL in run:  # No command repeats a notebook's class.
-        return _Stamp("simulate")
+    # `simulate` and `record` write only Parquet.
+    if kind is kinds.PARQUET and (command := _find_producer(path, run)):
+        return _Stamp(command)
     sources = [account["source"] for account in metadata.get("tracekit.accounts", ())]
     return _Stamp("convert", names=frozenset(Path(source).name for source in sources))
+
+
+def _find_producer(path: Path, run: Mapping[str, Any]) -> str | None:
+    """Returns ``simulate`` or ``record`` if a Parquet file shows that this command ran its run."""
+    words: list[str] = run.get("command", "").split()
+    if words[:1] == ["tracekit"]:
+        return words[1]
+    if OWN_PROTOCOL in run:  # No command repeats a notebook's class.
+        return "simulate"
+    if "recorder" in run.get("clocks", {}).values():  # Nor does one repeat a part of a demo.
+        return "record"
+
+    # `record otlp` collects its spans in NAME.parquet.pb first.
+    with path.open("rb") as file:
+        first_rows = next(pq.ParquetFile(file).iter_batches(1, columns=["source"]), None)
+    source = first_rows[0][0] if first_rows and first_rows.num_columns else ""
+    return "record" if str(source).endswith(".parquet.pb") else None
 
 
 def _read_metadata(path: Path, kind: kinds.FileKind) -> Any:
