@@ -123,3 +123,15 @@ def test_a_syntax_error_in_a_history_of_dbcop_has_its_line(tmp_path: Path) -> No
     (tmp_path / "history.json").write_text('[\n[\n{"events": oops}\n]\n]\n')
     with pytest.raises(TracekitError, match="line 3 column 12"):
         tracekit.read_trace(tmp_path / "history.json", "dbcop-json")
+
+
+@pytest.mark.parametrize(("read", "verdict"), [("\ud800", "holds"), ("\ud801", "violated")])
+def test_halves_of_surrogate_pairs_stay_apart_in_a_jepsen_history(tmp_path, read, verdict):
+    steps = [("write", "\ud800"), ("read", read)]
+    history = [
+        {"process": 0, "type": kind, "f": f, "value": value}
+        for f, value in steps
+        for kind in ("invoke", "ok")
+    ]
+    (tmp_path / "history.json").write_text(json.dumps(history))
+    assert tracekit.analyze(tmp_path / "history.json").verdict == verdict

@@ -41,9 +41,7 @@ def parse_object(line: bytes) -> dict[str, Any] | None:
     if not line.lstrip().startswith(b"{"):
         return None
     try:
-        text = line.decode()
-        if "\\ud" in text or "\\uD" in text:
-            text = _SURROGATE.sub(_escape_lone_surrogate, text)
+        text = escape_lone_surrogates(line.decode())
         try:
             row: dict[str, Any] = exact_json.loads(text)
         except ValueError:
@@ -53,12 +51,14 @@ def parse_object(line: bytes) -> dict[str, Any] | None:
     return row
 
 
-def _escape_lone_surrogate(escape: re.Match[str]) -> str:
-    """A column cannot hold half of a pair, so its escape becomes text.
+def escape_lone_surrogates(text: str) -> str:
+    """Turns JSON's escape for half of a pair into text, because a column cannot hold that half.
 
     Different halves stay different.
     """
-    return f"\\{escape[0]}" if escape["lone"] else escape[0]
+    if "\\ud" not in text and "\\uD" not in text:
+        return text
+    return _SURROGATE.sub(lambda escape: f"\\{escape[0]}" if escape["lone"] else escape[0], text)
 
 
 def _as_strict_json(text: str) -> str:

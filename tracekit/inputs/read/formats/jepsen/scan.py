@@ -36,6 +36,7 @@ from tracekit.kernels.edn.maps import (
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column
 lazy from tracekit.inputs.parse import edn  # Most histories never need the complete parser.
+lazy from tracekit.inputs.parse.json.records import escape_lone_surrogates
 
 OPERATIONS = 1 << 15
 """The maximum number of operations in a batch. With more, the C library would get fresh pages from
@@ -481,7 +482,10 @@ def canonical_edn(text: str, *, exact: bool = False) -> str | None:
 
 def _canonical_json(text: str, *, exact: bool = False) -> str | None:
     form = json.loads(
-        text, object_pairs_hook=_object, parse_constant=str, parse_float=exact_json.parse_fraction
+        escape_lone_surrogates(text),
+        object_pairs_hook=_object,
+        parse_constant=str,
+        parse_float=exact_json.parse_fraction,
     )
     write = exact_json.dumps if exact else json_text
     return None if form is None else write(form)
