@@ -1,11 +1,19 @@
 """Credentials and private paths are hidden, and the rest stays readable."""
 
+import re
 from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 
-from tracekit.base.redaction import redact_arguments, redact_endpoint, redact_path, redact_text
+from tracekit.base.redaction import (
+    redact_arguments,
+    redact_endpoint,
+    redact_path,
+    redact_text,
+    split_endpoints,
+)
+from tracekit.record.clients import describe_error
 
 ENDPOINTS = {
     "x://alice:{}@host/db": "x://***@host/db",
@@ -49,6 +57,26 @@ def test_a_message_loses_the_credentials_in_any_spelling_and_nothing_else():
     assert redact_text(message, endpoint) == (
         "0 of redis://host:1: ***, *** or '***' for /k?sig=*** failed"
     )
+
+
+@pytest.mark.parametrize(
+    "endpoints",
+    [
+        ["x://a:1", "b:2"],
+        ["x://me:pass,word@a/db"],
+        ["x://a?scopes=read,write&t=1", "x://b?tags=dc:1,rack:2"],
+    ],
+)
+def test_a_comma_in_a_password_or_a_query_does_not_end_an_endpoint(endpoints):
+    text = ",".join(endpoints)
+    assert split_endpoints(text) == split_endpoints(", ".join(endpoints)) == endpoints
+    assert not re.search("word|write|rack", redact_arguments(["--endpoints", text])[1])
+
+
+def test_an_error_of_a_client_has_no_absolute_path_of_its_file(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    error = ImportError(f"no name 'x' in 'store' ({tmp_path / 'store.py'}) for GET /v1/kv")
+    assert describe_error(error) == "ImportError: no name 'x' in 'store' (store.py) for GET /v1/kv"
 
 
 def test_each_endpoint_of_a_list_is_hidden_and_other_arguments_stay():

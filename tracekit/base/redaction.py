@@ -21,7 +21,15 @@ _VALUE = re.compile(r"(?<==)[^&]+|(?<=[?&#])[^=&]+(?=&|\Z)")
 _PASSWORD = re.compile(
     r"(?is)(://)[^@]*(?:@[^/@\s]*)*(?=@)|((?:password|passwd|pwd)(?:=|%3D))[^&]*"
 )
+_PYTHON_FILE = re.compile(r"""(?<![^\s('"])(?:/|[A-Z]:\\)[^\s()'"]+\.py\b""")
 _PARAMETER = re.compile(r"([?&][^\s=&?]+=)[^&\s]*")
+
+
+def split_endpoints(text: str) -> list[str]:
+    """Splits a list at commas and spaces, but not at a comma in a URL's password or query."""
+    has_values = "://" in text and re.search(r"[?@]", text)
+    comma = r",(?=\s|[\w+.-]+://|\Z)" if has_values else ","
+    return re.sub(comma, " ", text).split()
 
 
 def redact_endpoint(endpoint: str) -> str:
@@ -50,7 +58,7 @@ def redact_arguments(arguments: Sequence[str]) -> list[str]:
         if option not in ("--endpoints", "--url"):
             option, equals, value = "", "", word
         if "--endpoints" in (before, option):
-            value = re.sub(r"[^,\s]+", lambda match: redact_endpoint(match[0]), value)
+            value = ",".join(map(redact_endpoint, split_endpoints(value)))
         elif "--url" in (before, option) or "://" in value:
             value = redact_endpoint(value)
         words.append(option + equals + value)
@@ -72,6 +80,11 @@ def redact_path(path: str) -> str:
     if common == common.parent or common in home.parents:
         return Path(path).name
     return Path(os.path.relpath(path)).as_posix()
+
+
+def redact_paths(text: str) -> str:
+    """Applies `redact_path` to the Python files in a message, such as that of an ImportError."""
+    return _PYTHON_FILE.sub(lambda file: redact_path(file[0]), text)
 
 
 def _split(endpoint: str) -> tuple[str, ...]:

@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
-from tracekit.base.redaction import redact_text
+from tracekit.base.redaction import redact_paths, redact_text
 from tracekit.errors import TracekitError
 
 
@@ -72,7 +72,7 @@ def require(library: str | None) -> None:
 
 def describe_error(error: BaseException, endpoint: str = "") -> str:
     """Describes an error in one short line, without credentials: ``TimeoutError: timed out``."""
-    text = redact_text(str(error), endpoint).partition("\n")[0][:200]
+    text = redact_paths(redact_text(str(error), endpoint)).partition("\n")[0][:200]
     if text and isinstance(error, Rejected):
         return text
     return f"{type(error).__name__}: {text}".removesuffix(": ")

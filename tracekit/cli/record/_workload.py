@@ -5,6 +5,7 @@ from typing import Any
 
 import click
 
+from tracekit.base.redaction import split_endpoints
 from tracekit.base.words import listed
 from tracekit.cli.output import emit
 from tracekit.cli.record._console import refuse
@@ -38,7 +39,7 @@ def command_for(system: System) -> click.Command:
     options = [
         option(
             "--endpoints",
-            _names,
+            split_endpoints,
             None,
             "Connect to these servers, which must already be running.",
             "HOST:PORT,...",
