@@ -59,7 +59,7 @@ def test_a_pattern_after_report_destroys_no_trace(tracekit, tmp_path):
     done = tracekit("analyze", "--report", "a.parquet", "b.parquet")
     assert (done.returncode, done.stdout) == (2, "")
     assert "--report a.parquet" in done.stderr
-    assert "a Parquet trace, not an HTML report of tracekit's" in done.stderr
+    assert "a Parquet trace, not an HTML report from tracekit" in done.stderr
     assert (tmp_path / "a.parquet").read_bytes() == (tmp_path / "b.parquet").read_bytes()
 
 

@@ -10,6 +10,7 @@ import pytest
 import tracekit as library
 from tests.support.case_manifests import FOLDERS
 from tracekit.cli import analyze
+from tracekit.record.otlp import LOSS_MARK
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import unused_name
@@ -39,7 +40,7 @@ def assert_refused(tracekit, command, path):
 
 def commands_that_replace(path, inputs=()):
     allowed = []
-    for command in COMMANDS:
+    for command in (*COMMANDS, "record otlp", "record demo"):
         try:
             Writer(command, path, inputs).require_own(kind=KINDS[path.suffix])
             allowed.append(command)
@@ -123,15 +124,17 @@ def test_a_trace_of_an_earlier_release_is_replaced_from_the_inputs_that_it_names
 
 
 @pytest.mark.parametrize(
-    ("event", "run"),
-    [({"source": "spans.parquet.pb"}, Run()), ({}, Run(clocks={"a": "recorder"}))],
-    ids=["spans", "demo"],
+    ("command", "event", "run"),
+    [
+        ("record otlp", {"source": "spans.parquet.pb"}, Run()),
+        ("record demo", {}, Run(clocks={"a": "recorder"})),
+    ],
 )
-def test_a_recording_without_a_stamp_or_a_command_belongs_to_record(event, run, tmp_path):
+def test_a_recording_without_a_stamp_still_belongs_to_its_command(command, event, run, tmp_path):
     builder = TraceBuilder()
     builder.add({"process": "a", "kind": "internal", **event})
     write_parquet(replace(builder.build(), run=run), tmp_path / "run.parquet")
-    assert commands_that_replace(tmp_path / "run.parquet") == ["record"]
+    assert commands_that_replace(tmp_path / "run.parquet") == [command]
 
 
 def test_no_command_replaces_what_a_program_saved(tmp_path):
@@ -162,7 +165,7 @@ def test_a_recording_without_a_name_is_numbered(tracekit, tmp_path):
     first = (tmp_path / "history.parquet").read_bytes()
     done = tracekit(*RECORD.split())
     assert "next: tracekit analyze history-2.parquet" in done.stdout
-    assert "history.parquet is taken" in done.stderr
+    assert "the name history is taken" in done.stderr
     assert (tmp_path / "history.parquet").read_bytes() == first
     assert not list(tmp_path.glob(".*"))
 
@@ -175,6 +178,13 @@ def test_a_name_is_taken_by_its_logs_and_by_a_recording_in_progress(tmp_path):
         with unused_name(stem, ".parquet") as third:
             assert third == f"{stem}-3"
     assert [path.name for path in tmp_path.iterdir()] == ["history-logs"]
+
+
+@pytest.mark.slow
+def test_spans_do_not_replace_the_log_records_of_another_recording(tracekit, tmp_path):
+    logs = tmp_path / "run-logs.pb"
+    logs.write_bytes(LOSS_MARK)
+    assert_refused(tracekit, "record otlp --port 0 --duration 1ms -o run.parquet", logs)
 
 
 def options_with_a_value():

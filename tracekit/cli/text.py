@@ -383,7 +383,7 @@ def name_recording(stem: str, *endings: str) -> str:
     name = click.get_current_context().with_resource(unused_name(stem, *endings))
     finish_despite_output()
     if name != stem:
-        emit(f"note: {stem}{endings[0]} is taken, so this goes to {name}{endings[0]}", err=True)
+        emit(f"note: the name {stem} is taken, so this goes to {name}{endings[0]}", err=True)
     return name + endings[0]
 
 

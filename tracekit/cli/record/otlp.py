@@ -62,7 +62,7 @@ def command(port: int, duration: float | None, output: str | None, then: str | N
             "the output must be .pb or .parquet; use tracekit convert for other formats"
         )
     is_trace = output.endswith(".parquet")
-    writer = Writer("record", output)
+    writer = Writer("record otlp", output)
     prepare_trace(writer, "--output", kinds.PARQUET if is_trace else kinds.OTLP_PROTOBUF)
     received = Path(f"{output}.pb" if is_trace else output)
     if received != Path(output) and received.exists():
@@ -71,6 +71,10 @@ def command(port: int, duration: float | None, output: str | None, then: str | N
         )
 
     with Receiver(received, port) as receiver:
+        if receiver.logs_path.exists() and not Path(output).exists():
+            summary = "the log records would overwrite those of another recording"
+            advice = "move that file, or use another name for -o"
+            raise TracekitError("TK305", summary, at=str(receiver.logs_path), help=advice)
         _listen(receiver, math.inf if duration is None else duration)
     if not receiver.spans and not receiver.log_records:
         raise TracekitError(

@@ -29,6 +29,6 @@ class Analysis:
 
 def prepare_to_save(path: Path) -> Callable[[Trace], None]:
     """Returns a function that saves a recording. Raises TK305 first if it may not go there."""
-    writer = Writer("record", path)
+    writer = Writer("record demo", path)
     writer.require_own()
     return lambda trace: write_parquet(writer.stamp(trace), path)

@@ -80,7 +80,7 @@ OTLP_PROTOBUF = FileKind(
 )
 
 REPORT = FileKind(
-    "an HTML report of tracekit's",
+    "an HTML report from tracekit",
     rb"(?s)<!doctype html>.*?<title>(?:tracekit report|[^<]* \xc2\xb7 tracekit)</title>",
 )
 ASSET = FileKind(
@@ -88,13 +88,13 @@ ASSET = FileKind(
     rb'/\* Verdict colou?rs |"use strict";\n\(\(\) => \{\nconst modules |/\*\*\n\* plotly\.js ',
 )
 RESULT = FileKind("a JSON result", rb'\s*\{\s*"schema": ?"tracekit\.(?:results?|finding|stall)/')
-JUNIT = FileKind("a JUnit report of tracekit's", _XML + rb'<testsuites [^>]*name="tracekit"')
+JUNIT = FileKind("a JUnit report from tracekit", _XML + rb'<testsuites [^>]*name="tracekit"')
 SARIF = FileKind(
-    "a SARIF report of tracekit's",
+    "a SARIF report from tracekit",
     rb'(?s)\s*\{\s*"\$schema": ?"[^"]*sarif.*?"driver": ?\{\s*"name": ?"tracekit"',
 )
 GITLAB = FileKind(
-    "a GitLab report of tracekit's",
+    "a GitLab report from tracekit",
     rb'\s*\[\s*(?:\]\s*$|\{\s*"check_name": ?"([^"]*)",\s*"description": ?"\1: )',
 )
 BASELINE = FileKind("a baseline", rb"", lambda path: b"tracekit.baseline/" in path.read_bytes())

@@ -53,12 +53,15 @@ class Writer(NamedTuple):
         """Raises TracekitError TK305 unless the output is new, or is one that it may replace."""
         has_contents = require_replaceable(self.output, kind, option)
         if has_contents and (objection := self._find_objection(kind)):
+            advice = "give the output another name, or delete that file if you do not need it"
+            if self.inputs:
+                advice += ";\na pattern such as *.parquet after -o makes its first file the output"
             raise TracekitError(
                 "TK305",
                 "the output would overwrite another trace",
                 at=f"{option} {self.output}".lstrip(),
                 found=objection,
-                help="give the output another name, or delete that file if you do not need it",
+                help=advice,
             )
 
     def _find_objection(self, kind: kinds.FileKind) -> str:
@@ -74,12 +77,12 @@ class Writer(NamedTuple):
         except UNREADABLE:
             return "a trace whose metadata is missing or damaged"
         if stamp.command != self.command:
-            return f"a trace that is not marked as an output of tracekit {self.command}"
+            return f"a trace from {stamp.command}, not from {self.command}"
 
         names = frozenset(Path(name).name for name in self.inputs)
         has_same_inputs = stamp.digest == self._digest_inputs() or stamp.names == names
         if alike and not has_same_inputs:
-            return "a trace that is not marked as made from these inputs"
+            return "a trace that seems to come from other inputs"
         return ""
 
     def _digest_inputs(self) -> str:
@@ -128,20 +131,20 @@ def _read_stamp(path: Path, kind: kinds.FileKind) -> _Stamp:
 
 
 def _find_producer(path: Path, run: Mapping[str, Any]) -> str | None:
-    """Returns ``simulate`` or ``record`` if a Parquet file shows that this command ran its run."""
+    """Returns the command that simulated or recorded a Parquet file's run, if the file shows it."""
     words: list[str] = run.get("command", "").split()
     if words[:1] == ["tracekit"]:
         return words[1]
     if OWN_PROTOCOL in run:  # No command repeats a notebook's class.
         return "simulate"
     if "recorder" in run.get("clocks", {}).values():  # Nor does one repeat a part of a demo.
-        return "record"
+        return "record demo"
 
     # `record otlp` collects its spans in NAME.parquet.pb first.
     with path.open("rb") as file:
         first_rows = next(pq.ParquetFile(file).iter_batches(1, columns=["source"]), None)
     source = first_rows[0][0] if first_rows and first_rows.num_columns else ""
-    return "record" if str(source).endswith(".parquet.pb") else None
+    return "record otlp" if str(source).endswith(".parquet.pb") else None
 
 
 def _read_metadata(path: Path, kind: kinds.FileKind) -> Any:
