@@ -31,7 +31,22 @@ TABLE = "process,event,term,token\nn1,leads,3,hushcell\nn1,login,,hushrow\nn2,le
 ROWS = [json.dumps(row) for row in events(stale=False)]
 TORN = [f'{{"process": "c1", "{word}": hush{word}' for word in ("a", "b", "c", "d", "e")]
 MAPPING = '[lines]\n"{process} leads term {term}" = "leader"\n"password={word}" = "ignore"\n'
+CALLS = [
+    (f"c{number % 3}", "put" if number % 4 < 2 else "get", number if number % 4 < 2 else number % 2)
+    for number in range(24)
+]
+WORDS = [f"hush{letter}" for letter in "abcdefghijklmnopqrstuvwx"]
+STALE_READS = "".join(
+    f"12:00:{second:02}.000 client={client} op={op} key=x value={value} auth={word}\n"
+    for second, ((client, op, value), word) in enumerate(zip(CALLS, WORDS, strict=True))
+)
+NEAR_PUT = "12:00:30.000 client=admin put credentials hushnear\n"
+CALL = "--line 'client={{process}} op={} key={{key}} value={{value}} => {}'"
 INPUTS = {
+    "many violations": (
+        {"a.log": STALE_READS + NEAR_PUT},
+        f"a.log {CALL.format('put', 'write')} {CALL.format('get', 'read')}",
+    ),
     "unmatched": ({"a.log": LOG.format(4)}, f"a.log {LEADS}"),
     "violated": ({"a.log": LOG.format(3)}, f"a.log {LEADS}"),
     "near miss": (

@@ -9,15 +9,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import KW_ONLY, asdict, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 from tracekit.analysis.stall import Outage, Stall, choose_main, choose_shown, without_text
 from tracekit.analysis.verdicts.strength import OperationCount, RuleCount, count_rules
 from tracekit.base.immutable import immutable_value, public_value
+from tracekit.base.statements import without_quote
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
 from tracekit.inputs.find.samples import find_sample
-from tracekit.results import CheckResult, Verdict, Violation, codes_json
+from tracekit.results import Cause, CheckResult, Verdict, Violation, codes_json
 from tracekit.trace.origins.runner_tests import RunnerTest
 from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import guesses_among
@@ -215,12 +216,27 @@ class RunResult:
             )
         return self.execution
 
+    def without_unshown_lines(self) -> Self:
+        """Keeps only the places of lines that the terminal may leave out, which may hold secrets."""
+        violated = [check for check in self.required if check.violations]
+        safety = [check for check in violated if check.check != PROGRESS]
+        lead = min(safety, key=lambda check: check.position).violations[0] if safety else None
+        checks = tuple(_with_places_only(check, except_in=lead) for check in self.checks)
+
+        stall = self.stall
+        is_summarized = stall is not None and stall.kind == "errors" and bool(self.log_summary)
+        if stall and (is_summarized or is_stall_guessed(self)):
+            stall = without_text(stall)
+        told = choose_main(shown) if (shown := choose_shown(self.outages)) else None
+        outages = tuple(one if one is told else without_text(one) for one in self.outages)
+
+        accounts = tuple(account.without_unshown_text() for account in self.trace.accounts)
+        trace = replace(self.trace, accounts=accounts)
+        return replace(self, trace=trace, checks=checks, stall=stall, outages=outages)
+
     def to_json(self) -> dict[str, Any]:
         """The result as the JSON contract ``tracekit.result/1``."""
-        # Lines that the terminal does not quote may hold secrets.
-        stall = without_text(self.stall) if self.stall and is_stall_guessed(self) else self.stall
-        told = choose_main(shown) if (shown := choose_shown(self.outages)) else None
-        outages = [one if one is told else without_text(one) for one in self.outages]
+        public = self.without_unshown_lines()
         return {
             "schema": "tracekit.result/1",
             "tool": self.tool,
@@ -243,12 +259,33 @@ class RunResult:
                 "rules": [asdict(rules) for rules in self.rule_counts],
                 "operations": self.operation_count and asdict(self.operation_count),
             },
-            "stall": stall and stall.to_json(),
-            "outages": [outage.to_json() for outage in outages],
+            "stall": public.stall and public.stall.to_json(),
+            "outages": [outage.to_json() for outage in public.outages],
             "last_errors": self.log_summary.list_last_errors() if self.log_summary else [],
             **({"ids": self.ids.to_json()} if self.ids else {}),
-            "checks": [c.to_json() for c in self.checks],
+            "checks": [c.to_json() for c in public.checks],
         }
+
+
+def _with_places_only(check: CheckResult, except_in: Violation | None) -> CheckResult:
+    violations = tuple(one if one is except_in else _without_lines(one) for one in check.violations)
+    return replace(
+        check,
+        violations=violations,
+        suspected=tuple(map(_without_lines, check.suspected)),
+        reasons=tuple(map(without_quote, check.reasons)),
+    )
+
+
+def _without_lines(violation: Violation) -> Violation:
+    def unquote[Story: (Violation, Cause)](story: Story) -> Story:
+        return replace(story, events=tuple(replace(event, logged=None) for event in story.events))
+
+    return replace(
+        unquote(violation),
+        cause=violation.cause and unquote(violation.cause),
+        other_lines=tuple((source, "") for source, _ in violation.other_lines),
+    )
 
 
 def is_stall_guessed(result: RunResult) -> bool:

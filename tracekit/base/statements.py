@@ -167,6 +167,7 @@ class Statement(str):
         key      a `Key`
         plain    its wording in the usual output
         step     what to do about a reason
+        bare     its wording without the log's text, if it quotes some
         cause    the part of a reason that is about the recording, which other checks may share
         again    the reason's wording once that cause has been spelled out for another check
         obvious  whether an assumption goes without saying, so that only ``-v`` lists it
@@ -226,6 +227,13 @@ def worded(stored: str, plain: str) -> Statement:
 def code_of(statement: str) -> str:
     """The code of a statement, or `OTHER` for a plain string."""
     return statement.code if isinstance(statement, Statement) else OTHER
+
+
+def without_quote(statement: str) -> str:
+    """Returns a statement with only the counts and places of the lines that it quotes."""
+    if not isinstance(statement, Statement) or "bare" not in statement.facts:
+        return statement
+    return Statement(statement.code, statement.facts["bare"], **statement.facts)
 
 
 def facts_of(statement: str) -> Mapping[str, Any]:

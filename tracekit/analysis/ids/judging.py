@@ -124,8 +124,11 @@ class Judge:
             block_pass(Statement(Why.NOTHING_EXAMINED, sentence, step=correction))
         if len(step.strays) and not self._can_only_help(step):
             lines = count(len(step.strays), "line")
-            text = f"{step.name} is in {lines} without a known id, such as {self._cite(step.strays[0])}"
-            block_pass(Statement(Why.FIELD_MISSING, text), self._advise_on_stray(step.strays[0]))
+            first = step.strays[0]
+            place = self.journal.place(first)
+            bare = f"{step.name} is in {lines} without a known id, such as {place}"
+            text = f"{bare} ({shorten_line(self.journal.quote(first), MAX_QUOTED)})"
+            block_pass(Statement(Why.FIELD_MISSING, text, bare=bare), self._advise_on_stray(first))
         elif not (step.mentions or may_match_nothing or step.near_spellings):
             text = (
                 f"{step.name} matches no line, so it may be misspelled, or its log may be missing"
@@ -137,9 +140,6 @@ class Judge:
             return END_LINE
         is_damaged = self.journal.ask_tables(lambda table: table.is_damaged & table.is_csv)
         return REPAIR_ROW if is_damaged[row] else ANOTHER_PER
-
-    def _cite(self, row: int) -> str:
-        return f"{self.journal.place(row)} ({shorten_line(self.journal.quote(row), MAX_QUOTED)})"
 
     def _find_broken(self) -> tuple[Bool, list[DoubtedLines]]:
         if self.rule.form is Form.AT_MOST_ONCE:

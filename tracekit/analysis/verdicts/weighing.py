@@ -156,9 +156,8 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
     if not evidence:
         return result
     steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
-    reason = Statement(
-        Why.AMBIGUOUS, f"The log may have been misread: {evidence}.", key=Key.MISREAD
-    )
+    doubt = "The log may have been misread"
+    reason = Statement(Why.AMBIGUOUS, f"{doubt}: {evidence}.", key=Key.MISREAD, bare=f"{doubt}.")
     return withdraw(result, Doubt(result, reason, steps))
 
 
@@ -367,14 +366,12 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
 
     first = shapes[0]
     total = sum(shape.count for shape in shapes)
-    sentence = (
+    bare = (
         f"{count(total, 'line')} that tracekit did not understand may record what this check "
         f"reads, such as {first.place}"
     )
-    # The terminal shows only the reasons of required checks, but stored results have all.
-    if first.example and result.required:
-        sentence += f": {shorten_line(first.quote or first.example)}"
-    reason = Statement(Why.INPUT_SKIPPED, sentence, quotes=(total, first.place))
+    sentence = f"{bare}: {shorten_line(first.quote or first.example)}" if first.example else bare
+    reason = Statement(Why.INPUT_SKIPPED, sentence, quotes=(total, first.place), bare=bare)
     if first.dismiss:
         return Doubt(
             result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",)

@@ -262,7 +262,11 @@ class CheckedRun:
             status = Status.ACCEPTED if PROGRESS in self.accepted else case.status
             return self._stall_case(stall, status)
 
-        case = replace(case, text=explain(check, self.result))
+        result = self.result
+        if result.trace.is_drafted_prose:  # The terminal shows a guess's doubts only with -v.
+            result = result.without_unshown_lines()
+            check = result[check.check]
+        case = replace(case, text=explain(check, result))
         if check.verdict is Verdict.UNKNOWN:
             why = "; ".join(map(with_its_step, check.reasons)) or "nothing could be examined"
             return replace(case, summary=shorten(clean(f"Unknown: {why}"), 500))
