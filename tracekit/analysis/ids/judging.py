@@ -17,7 +17,7 @@ from tracekit.analysis.ids.owners import Mentions
 from tracekit.analysis.ids.rules import Form, Rule
 from tracekit.analysis.ids.steps import StepLines
 from tracekit.analysis.ids.stories import Stories
-from tracekit.base.arrays import Bool, combine_codes, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.english.headers import shorten_line
@@ -124,11 +124,9 @@ class Judge:
             block_pass(Statement(Why.NOTHING_EXAMINED, sentence, step=correction))
         if len(step.strays) and not self._can_only_help(step):
             lines = count(len(step.strays), "line")
-            first = step.strays[0]
-            place = self.journal.place(first)
-            bare = f"{step.name} is in {lines} without a known id, such as {place}"
-            text = f"{bare} ({shorten_line(self.journal.quote(first), MAX_QUOTED)})"
-            block_pass(Statement(Why.FIELD_MISSING, text, bare=bare), self._advise_on_stray(first))
+            claim = f"{step.name} is in {lines} without a known id"
+            reason = self._cite(Why.FIELD_MISSING, claim, step.strays[:1])
+            block_pass(reason, self._advise_on_stray(step.strays[0]))
         elif not (step.mentions or may_match_nothing or step.near_spellings):
             text = (
                 f"{step.name} matches no line, so it may be misspelled, or its log may be missing"
@@ -140,6 +138,14 @@ class Judge:
             return END_LINE
         is_damaged = self.journal.ask_tables(lambda table: table.is_damaged & table.is_csv)
         return REPAIR_ROW if is_damaged[row] else ANOTHER_PER
+
+    def _cite(self, why: Why, claim: str, rows: Int64) -> Statement:
+        """Returns a reason that gives some lines as its examples."""
+        places = [self.journal.place(row) for row in rows]
+        texts = [shorten_line(self.journal.quote(row), MAX_QUOTED) for row in rows]
+        quotes = [f"{place} ({text})" for place, text in zip(places, texts, strict=True)]
+        bare = f"{claim}, such as {' and '.join(places)}"
+        return Statement(why, f"{claim}, such as {' and '.join(quotes)}", bare=bare)
 
     def _find_broken(self) -> tuple[Bool, list[DoubtedLines]]:
         if self.rule.form is Form.AT_MOST_ONCE:
@@ -227,10 +233,10 @@ class Judge:
             sizes >= max(USUAL_SHARE * len(distinct.firsts), MIN_USUAL)
         )
         if usual_wordings > 1 and len(self.steps[0].step) == 1:
-            first, second = map(self._cite, distinct.rows_of(with_several.ids[0])[:2])
-            text = f"most ids have it in different kinds of line, such as {first} and {second}"
+            examples = distinct.rows_of(with_several.ids[0])[:2]
+            claim = "most ids have it in different kinds of line"
             advice = 'a "quoted phrase" that only one kind of line has'
-            yield DoubtedLines(is_new, Statement(Why.AMBIGUOUS, text), advice)
+            yield DoubtedLines(is_new, self._cite(Why.AMBIGUOUS, claim, examples), advice)
 
     # A step that is not there
 
