@@ -167,7 +167,7 @@ class Statement(str):
         key      a `Key`
         plain    its wording in the usual output
         step     what to do about a reason
-        bare     its wording without the log's text, if it quotes some
+        quoted   the parts of it that quote a log, and that it can do without
         cause    the part of a reason that is about the recording, which other checks may share
         again    the reason's wording once that cause has been spelled out for another check
         obvious  whether an assumption goes without saying, so that only ``-v`` lists it
@@ -231,9 +231,17 @@ def code_of(statement: str) -> str:
 
 def without_quote(statement: str) -> str:
     """Returns a statement with only the counts and places of the lines that it quotes."""
-    if not isinstance(statement, Statement) or "bare" not in statement.facts:
+    if not isinstance(statement, Statement) or "quoted" not in statement.facts:
         return statement
-    return Statement(statement.code, statement.facts["bare"], **statement.facts)
+
+    def unquote(wording: str) -> str:
+        for part in statement.facts["quoted"]:
+            wording = wording.replace(part, "")
+        return wording
+
+    names = statement.facts.keys() & {"plain", "cause", "caveat", "again"}
+    wordings = {name: unquote(statement.facts[name]) for name in names}
+    return Statement(statement.code, unquote(statement), **{**statement.facts, **wordings})
 
 
 def facts_of(statement: str) -> Mapping[str, Any]:

@@ -142,10 +142,9 @@ class Judge:
     def _cite(self, why: Why, claim: str, rows: Int64) -> Statement:
         """Returns a reason that gives some lines as its examples."""
         places = [self.journal.place(row) for row in rows]
-        texts = [shorten_line(self.journal.quote(row), MAX_QUOTED) for row in rows]
-        quotes = [f"{place} ({text})" for place, text in zip(places, texts, strict=True)]
-        bare = f"{claim}, such as {' and '.join(places)}"
-        return Statement(why, f"{claim}, such as {' and '.join(quotes)}", bare=bare)
+        quotes = tuple(f" ({shorten_line(self.journal.quote(row), MAX_QUOTED)})" for row in rows)
+        examples = [place + quote for place, quote in zip(places, quotes, strict=True)]
+        return Statement(why, f"{claim}, such as {' and '.join(examples)}", quoted=quotes)
 
     def _find_broken(self) -> tuple[Bool, list[DoubtedLines]]:
         if self.rule.form is Form.AT_MOST_ONCE:

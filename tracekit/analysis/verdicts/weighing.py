@@ -156,8 +156,10 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
     if not evidence:
         return result
     steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
-    doubt = "The log may have been misread"
-    reason = Statement(Why.AMBIGUOUS, f"{doubt}: {evidence}.", key=Key.MISREAD, bare=f"{doubt}.")
+    quote = f": {evidence}"
+    reason = Statement(
+        Why.AMBIGUOUS, f"The log may have been misread{quote}.", key=Key.MISREAD, quoted=(quote,)
+    )
     return withdraw(result, Doubt(result, reason, steps))
 
 
@@ -366,12 +368,12 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
 
     first = shapes[0]
     total = sum(shape.count for shape in shapes)
-    bare = (
+    quote = f": {shorten_line(first.quote or first.example)}" if first.example else ""
+    sentence = (
         f"{count(total, 'line')} that tracekit did not understand may record what this check "
-        f"reads, such as {first.place}"
+        f"reads, such as {first.place}{quote}"
     )
-    sentence = f"{bare}: {shorten_line(first.quote or first.example)}" if first.example else bare
-    reason = Statement(Why.INPUT_SKIPPED, sentence, quotes=(total, first.place), bare=bare)
+    reason = Statement(Why.INPUT_SKIPPED, sentence, quotes=(total, first.place), quoted=(quote,))
     if first.dismiss:
         return Doubt(
             result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",)
