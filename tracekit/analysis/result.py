@@ -224,9 +224,11 @@ class RunResult:
         checks = tuple(_with_places_only(check, except_in=lead) for check in self.checks)
 
         stall = self.stall
-        is_summarized = stall is not None and stall.kind == "errors" and bool(self.log_summary)
-        if stall and (is_summarized or is_stall_guessed(self)):
+        if stall and is_stall_guessed(self):
             stall = without_text(stall)
+        elif stall and stall.kind == "errors" and self.log_summary:  # That is shown in its place.
+            parts = self.log_summary.parts.values()
+            stall = without_text(stall, {quote.text for quotes in parts for quote in quotes})
         told = choose_main(shown) if (shown := choose_shown(self.outages)) else None
         outages = tuple(one if one is told else without_text(one) for one in self.outages)
 

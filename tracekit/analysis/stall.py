@@ -1,6 +1,6 @@
 """What is said about a run that may have stopped making progress."""
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import KW_ONLY, asdict, replace
 from enum import StrEnum
 from typing import Any
@@ -210,9 +210,10 @@ def choose_main(outages: Sequence[Outage]) -> Outage:
     )
 
 
-def without_text[Story: (Stall, Outage)](story: Story) -> Story:
-    """Returns a story whose quotes have only their places and counts."""
-    return replace(story, quotes=tuple(replace(quote, text="") for quote in story.quotes))
+def without_text[Story: (Stall, Outage)](story: Story, shown: Container[str] = ()) -> Story:
+    """Returns a story whose quotes have only their places and counts, unless they are `shown`."""
+    quotes = (one if one.text in shown else replace(one, text="") for one in story.quotes)
+    return replace(story, quotes=tuple(quotes))
 
 
 def _as_json(story: Stall | Outage) -> dict[str, Any]:
