@@ -63,6 +63,8 @@ def test_nothing_is_said_twice_and_verbose_leaves_nothing_out(
     case: dict[str, Any], analyze: Analyze, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.chdir(case["folder"])
+    # The terminal must have each whole reason, of which JSON would leave out the quoted line.
+    monkeypatch.setattr("tracekit.analysis.result.without_quote", lambda reason: reason)
     stored = tmp_path / "result.json"
     default = analyze(*case["run"])
     verbose = analyze(*case["run"], "-v", "--format", f"json={stored}")
