@@ -155,6 +155,16 @@ def test_a_function_raises_and_keeps_the_file(write, tmp_path):
 
 
 @pytest.mark.slow
+def test_the_report_of_a_large_run_is_replaced_although_it_is_ascii(
+    tracekit, tmp_path, monkeypatch
+):
+    monkeypatch.setattr("tracekit.report.html.page.LARGE_RUN", 0)
+    for _ in range(2):
+        assert tracekit("analyze", SAMPLE, "--report", "a.html").returncode == 1
+    assert b"&#183; tracekit</title>" in (tmp_path / "a.html").read_bytes()
+
+
+@pytest.mark.slow
 def test_a_report_replaces_its_own_assets(tracekit):
     for _ in range(2):
         assert tracekit("analyze", SAMPLE, "--report", "a.html", "--assets", "web").returncode == 1

@@ -81,7 +81,8 @@ OTLP_PROTOBUF = FileKind(
 
 REPORT = FileKind(
     "an HTML report from tracekit",
-    rb"(?s)<!doctype html>.*?<title>(?:tracekit report|[^<]* \xc2\xb7 tracekit)</title>",
+    # The page of a large run is in ASCII, so the dot in its title is a character reference.
+    rb"(?s)<!doctype html>.*?<title>(?:tracekit report|[^<]* (?:\xc2\xb7|&#183;) tracekit)</title>",
 )
 ASSET = FileKind(
     "a style or script of tracekit's reports",
