@@ -164,6 +164,13 @@ def test_the_report_of_a_large_run_is_replaced_although_it_is_ascii(
     assert b"&#183; tracekit</title>" in (tmp_path / "a.html").read_bytes()
 
 
+def test_a_report_is_replaced_however_many_logs_its_title_lists(tmp_path):
+    names = ", ".join(f"n{number}.log" for number in range(kinds.HEAD // 5))
+    page = f"<!doctype html>\n<html>\n<title>HOLDS {names} · tracekit</title>\n"
+    (tmp_path / "a.html").write_bytes(page.encode())
+    assert is_replaceable(tmp_path / "a.html", kinds.REPORT)
+
+
 @pytest.mark.slow
 def test_a_report_replaces_its_own_assets(tracekit):
     for _ in range(2):

@@ -7,6 +7,7 @@ matches only our own layout. It must also match that of every release.
 
 import re
 from collections.abc import Callable
+from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -60,6 +61,14 @@ def _lists_columns(path: Path) -> bool:
         return b'"tracekit.columns":' in file.readline()
 
 
+def _has_our_title(path: Path) -> bool:
+    """Whether a page has a report's title, which may list so many logs that it exceeds `HEAD`."""
+    # The page of a large run is in ASCII, so its dot is a character reference.
+    ours = rb"<title>(?:tracekit report|[^<]* (?:\xc2\xb7|&#183;) tracekit)</title>"
+    with path.open("rb") as file:
+        return re.search(ours, b"".join(islice(file, 20))) is not None
+
+
 PARQUET = FileKind("a Parquet trace", rb"PAR1", _has_trace_columns)
 JSONL = FileKind("a trace converted to JSON Lines", rb'\{"tracekit\.version":', _lists_columns)
 CSV = FileKind("a trace converted to CSV", rb'"process","seq","kind"')
@@ -79,11 +88,7 @@ OTLP_PROTOBUF = FileKind(
     rb"(?s)\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12].{0,999}?[\x00-\x08\x10\x12]",
 )
 
-REPORT = FileKind(
-    "an HTML report from tracekit",
-    # The page of a large run is in ASCII, so the dot in its title is a character reference.
-    rb"(?s)<!doctype html>.*?<title>(?:tracekit report|[^<]* (?:\xc2\xb7|&#183;) tracekit)</title>",
-)
+REPORT = FileKind("an HTML report from tracekit", rb"<!doctype html>\n", _has_our_title)
 ASSET = FileKind(
     "a style or script of tracekit's reports",
     rb'/\* Verdict colou?rs |"use strict";\n\(\(\) => \{\nconst modules |/\*\*\n\* plotly\.js ',
