@@ -10,6 +10,7 @@ TK4xx simulation, TK5xx recording real systems.
 import re
 from collections.abc import Iterable, Sequence
 from enum import StrEnum
+from typing import Any
 
 WORD = r"[^\W\d_]+|\d+"
 
@@ -78,6 +79,8 @@ class TracekitError(Exception):
         self.note: str | None = None
         """What else is worth knowing about the input, such as the errors in a log."""
         self.near = tuple(near)
+        self.proposal: Any = None
+        """The `Proposal` that its help shows, if the input needs a mapping."""
 
     def __reduce__(self) -> tuple[object, ...]:
         """Lets the error travel from a worker to its client."""

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Callable, Container, Sequence
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from typing import NamedTuple
 
 import click
@@ -17,7 +16,6 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import NOT_CHECKED, without_digests
 from tracekit.base import shell
 from tracekit.base.memory import limited_to
-from tracekit.base.statements import Why, has_code
 from tracekit.base.words import clean, count
 from tracekit.cli.delivery import Delivery, Report, collect_error, warn
 from tracekit.cli.text import (
@@ -28,15 +26,11 @@ from tracekit.cli.text import (
     status,
 )
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.recognize.choice import as_options
 from tracekit.inputs.whole.runs import Inputs, unjoined_logs
 from tracekit.report.ci.log import FEW_RUNS
 from tracekit.report.ci.outcome import CheckedRun, Outcome
 from tracekit.report.terminal import is_fruitless_draft
-from tracekit.results import Verdict
-from tracekit.trace.provenance.accounts import DRAFTED
-from tracekit.trace.provenance.guesses import DRAFT, guesses_among
 from tracekit.trace.run import PROGRESS
 lazy from tracekit.analysis.summary.unread import is_shown_as_table
 lazy from tracekit.cli.follow import followed, without_stories
@@ -45,12 +39,8 @@ lazy from tracekit.cli.unchecked import UncheckedLogs, are_logs
 lazy from tracekit.execution import Execution
 lazy from tracekit.inputs.config import Config
 lazy from tracekit.inputs.find.paths import Files
-lazy from tracekit.inputs.read.language.mapping import MappingFile
-lazy from tracekit.inputs.recognize.tables.advice import advise
-lazy from tracekit.inputs.recognize.tables.overview import survey_tables
 lazy from tracekit.report.ci.groups import RunGroup, find_test_failure
 lazy from tracekit.report.html import write_report
-lazy from tracekit.trace.trace import Trace
 
 
 class _Page(NamedTuple):
@@ -130,7 +120,6 @@ class _Output:
         self.unknown_logs = _select_unknown_logs(inputs, sources)
         self.total = len(inputs.runs) + len(inputs.errors)
         self.are_many = self.total > FEW_RUNS and len(inputs.runs) > 1
-        self.drafts = {paths: _find_draft(trace) for trace, paths in inputs.runs.items()}
         self.runs: list[CheckedRun] = []
         self.pages: list[_Page] = []
 
@@ -197,8 +186,6 @@ class _Output:
             if follows_groups:
                 self.delivery.log("")
             unchecked.show(self.delivery)
-        else:
-            _suggest_lines(self.runs, files, self.drafts)
         if left_out := sum(NOT_CHECKED in run.result for run in self.runs):
             warn(f"interrupted: {count(left_out, 'run')} not checked")
         return unchecked
@@ -282,63 +269,3 @@ def _warn_about_inputs(
         # Of the files in unknown formats, the one whose error has a hint speaks for all.
         if error.help or error.kind is not ErrorKind.UNKNOWN_FORMAT:
             warn(str(error))
-
-
-def _find_draft(trace: Trace) -> MappingFile | None:
-    drafts = (guess.facts.get(DRAFT) for guess in guesses_among(trace.inferred))
-    return next(filter(None, drafts), None)
-
-
-def _suggest_lines(
-    runs: Sequence[CheckedRun],
-    files: Mapping[str, Path],
-    drafts: Mapping[tuple[str, ...], MappingFile | None],
-) -> None:
-    """Shows the tables, or the shapes of the logs, whose drafts decide nothing.
-
-    That is not needed where READ has already shown lines to start from.
-    """
-    logs = []
-    misread: list[Path] = []
-    draft = None
-    for run in runs:
-        # A converted file has tracekit's own columns, which need no templates.
-        originals = [account for account in run.result.trace.accounts if not account.is_converted]
-        accounts = [account for account in originals if account.reader == DRAFTED]
-        if run.result.verdict is not Verdict.UNKNOWN or not accounts:
-            continue
-        from tracekit.inputs.recognize.suggestions import LogShapes
-
-        own = [files[path] for path in run.files if path in files]
-        checked_nothing = all(
-            check.verdict is Verdict.NOT_APPLICABLE
-            for check in run.result.required
-            if check.check != PROGRESS
-        )
-        has_templates = any(account.templates for account in accounts)
-        has_shown_lines = has_templates and not is_fruitless_draft(run.result)
-        if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):
-            logs += own
-        is_anonymous = len(run.result.trace.processes) == 1
-        if checked_nothing or is_anonymous or _is_misread(run.result):
-            misread += map(as_file, own)
-            draft = draft or drafts.get(run.files)
-
-    if misread and (overview := survey_tables(misread, draft=draft)):
-        warn(f"\n{advise(overview)}")
-    elif logs and (log_shapes := LogShapes(logs)).shapes:
-        warn(f"\n{log_shapes.as_options()}")
-
-
-def _is_misread(result: RunResult) -> bool:
-    """Whether the reading may be to blame. A lack of evidence or of time has its own advice."""
-    codes = (
-        Why.OPEN_QUESTION,
-        Why.AMBIGUOUS,
-        Why.CONTRADICTORY,
-        Why.FIELD_MISSING,
-        Why.UNSUPPORTED,
-    )
-    if any(has_code(check.reasons, code) for check in result.required for code in codes):
-        return True
-    return any(shape.fields for account in result.trace.accounts for shape in account.shapes)

@@ -6,9 +6,6 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tracekit.base import shell
-from tracekit.base.line_options import OPTION
-from tracekit.base.statements import worded
 from tracekit.base.words import clean, listed, shorten
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
@@ -145,15 +142,3 @@ def describe_unused(drafts: Collection[Draft]) -> list[str]:
         if names:
             notes.append(f"unused {noun}{'s' if len(names) > 1 else ''}: {listed(names)}")
     return notes
-
-
-def how_to_save(arguments: Sequence[str], corrections: Sequence[str] = ()) -> str:
-    """Says how to save the draft for some files."""
-    name = Path(arguments[0]).name.partition(".")[0].strip("-") or "log"
-    files = shell.inputs(arguments if len(arguments) <= 5 else ["FILES"])
-    options = (word for line in corrections for word in (OPTION, line))
-    infer = shell.command("convert", *files, *options, "--infer")
-    command = f"{infer} > {shell.quoted(f'{name}.toml')}"
-    return worded(
-        f"to review or edit the drafted mapping: {command}", f"to edit the guess: {command}"
-    )

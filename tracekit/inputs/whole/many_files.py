@@ -23,7 +23,6 @@ from tracekit.inputs.recognize.detection import is_declared
 from tracekit.inputs.recognize.drafting import (
     describe_unused,
     draft_of,
-    how_to_save,
     is_table,
     kinds_of,
     logs_in,
@@ -264,11 +263,7 @@ class Logs:
             if {drafts.get(log) for log in logs} == {NO_EVENTS}:
                 skipped[paths] = skip(files[paths])
             elif drafts_of[paths] or is_forced:
-                alike = [other for other in files if drafts_of[other] == drafts_of[paths]]
-                notes = [
-                    *describe_unused(drafts_of[paths]),
-                    how_to_save([path for other in alike for path in other], corrections),
-                ]
+                notes = describe_unused(drafts_of[paths])
                 outcome = self._try(files[paths], (ByDraft(drafts, corrections),))
                 if isinstance(outcome, list):
                     outcome = [_with_notes(trace, notes) for trace in outcome]

@@ -20,8 +20,7 @@ from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.find.paths import find_files
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice, corrections_of
-from tracekit.inputs.recognize.drafting import how_to_save
+from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice
 from tracekit.inputs.recognize.near_traces import choose_reading, needs_draft
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs
@@ -244,19 +243,7 @@ def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) 
         {"table": file}
     )
     if logs:
-        trace = next(iter(logs))
-        corrections = corrections_of(choices)
-        how_to_save_file = how_to_save(["table.parquet"], corrections)
-        notes = {
-            how_to_save(
-                ["table"], corrections
-            ): f"{how_to_save_file}, after saving the table as that file"
-        }
-        accounts = (
-            replace(one, notes=tuple(notes.get(note, note) for note in one.notes))
-            for one in trace.accounts
-        )
-        return replace(trace, accounts=tuple(accounts))
+        return next(iter(logs))
     from tracekit.inputs.recognize.suggestions import suggest_columns
     from tracekit.inputs.recognize.tables.advice import advise
     from tracekit.inputs.recognize.tables.overview import survey_tables

@@ -1,5 +1,7 @@
 """What became of each input line: it was used, ignored at the user's request, or not understood."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import KW_ONLY, field, replace
@@ -8,6 +10,7 @@ from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Key, Statement, facts_of, key_of, without_key
+lazy from tracekit.trace.provenance.proposals import Proposal
 lazy from tracekit.trace.provenance.stored_sentences import load_note
 
 # The reader in the account of a log that was read with a draft, and of one that nothing could read.
@@ -153,6 +156,7 @@ class Account:
         the following runs without events start, and the line after them.
     is_converted: whether the input was converted to the file that is being read. Only its events
         are left, and that file has an account of its own.
+    proposal: the guess that it was read with, if the user has yet to see it.
     """
 
     _: KW_ONLY
@@ -167,6 +171,7 @@ class Account:
     templates: tuple[TemplateUse, ...] = field(default=(), kw_only=True)
     run_bounds: tuple[int, ...] = field(default=(), kw_only=True, compare=False)
     is_converted: bool = field(default=False, kw_only=True, compare=False)
+    proposal: Proposal | None = field(default=None, kw_only=True, compare=False)
 
     def with_notes(self, notes: Iterable[str]) -> Account:
         """Returns the account with some more notes."""

@@ -19,6 +19,7 @@ ONE_OF_SEVERAL = "tracekit.one_test"
 ONLY_CHANGES = "tracekit.only_changes"
 OWN_PROTOCOL = "tracekit.own_protocol"
 PRINTED = "printed"
+PROPOSED = "tracekit.proposed"
 SAMPLED = "sampled"
 SEVERAL_TESTS = "tracekit.tests"
 STAMP = "tracekit.written_by"
@@ -81,6 +82,11 @@ class Marks(NamedTuple):
     def is_own_protocol(self) -> bool:
         """Whether a user's protocol was simulated, so that every claim must examine something."""
         return OWN_PROTOCOL in self.stored
+
+    @property
+    def is_proposed(self) -> bool:
+        """Whether events were read with a guessed mapping that the user has not accepted."""
+        return PROPOSED in self.stored
 
     @property
     def is_test(self) -> bool:

@@ -259,6 +259,7 @@ class MappingFile:
     lines: what the lines of the log mean. Such a mapping has no `events` and no `operation`.
     doubted: the targets that have an `unsure` or `unread` line.
     label: the column that names the kinds of rows in a drafted table. Their events keep it.
+    text: the TOML that it was parsed from.
     """
 
     _: KW_ONLY
@@ -285,6 +286,7 @@ class MappingFile:
     doubted: frozenset[str] = frozenset()
     label: str = ""
     suspicions: tuple[Suspicion, ...] = ()
+    text: str = field(default="", compare=False, repr=False)
 
     @property
     def name(self) -> str:

@@ -131,7 +131,8 @@ def parse_mapping(text: str, path: Path) -> MappingFile:
         raise TracekitError(
             "TK204", "the mapping is not valid TOML", at=str(path), found=str(error)
         ) from None
-    return _parse_tables(MappingText(path, text.splitlines()), json.loads(as_json))
+    mapping = _parse_tables(MappingText(path, text.splitlines()), json.loads(as_json))
+    return replace(mapping, text=text)
 
 
 def mapping_of_lines(texts: Sequence[str]) -> MappingFile:

@@ -20,7 +20,7 @@ from tracekit.inputs.read.accounts.ledger import USED, Ledger
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.format import wrong_format
-from tracekit.inputs.read.language.mapping import MARK, MappingFile, Source, at
+from tracekit.inputs.read.language.mapping import MARK, UNSAVED, MappingFile, Source, at
 from tracekit.inputs.read.language.mapping_parser import load_mapping
 from tracekit.inputs.read.mappings.account import (
     close_account,
@@ -41,6 +41,8 @@ from tracekit.inputs.read.mappings.events.timing import Timeline
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import PAIRS, read_table, without_garbled
 from tracekit.inputs.read.tables.table import LogTable, Needs
+from tracekit.trace.provenance.marks import PROPOSED
+from tracekit.trace.provenance.proposals import Proposal, name_mapping
 from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary.paxos import BALLOTS
@@ -124,9 +126,17 @@ def read_with(
             raise wrong_format(
                 path, mapping.layout.kind, first_line(plain), WANTED[mapping.layout.kind]
             )
-        return close_account(
+        trace = close_account(
             _apply(path, guesses, table, rejects, test_headers), table, mapping, rejects
         )
+    return _as_proposed(trace, mapping, path) if mapping.path == UNSAVED else trace
+
+
+def _as_proposed(trace: Trace, draft: MappingFile, path: Path) -> Trace:
+    """Marks a log as read with a guess, which gives no verdict until the user accepts it."""
+    proposal = Proposal(name=name_mapping(path), text=draft.text)
+    accounts = tuple(replace(account, proposal=proposal) for account in trace.accounts)
+    return replace(trace, run=trace.run.with_mark(PROPOSED), accounts=accounts)
 
 
 def _needs(mapping: MappingFile) -> Needs:
