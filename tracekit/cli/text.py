@@ -25,10 +25,8 @@ from tracekit.base.words import clean, parse_duration, parse_size
 from tracekit.cli.output import emit, finish_despite_output
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice
-lazy from tracekit.base.statements import plain_of
 lazy from tracekit.execution import STEPS_PER_SECOND, Budget, watching_budgets
 lazy from tracekit.inputs.find.paths import stored_history
-lazy from tracekit.inputs.recognize.drafting import how_to_save
 lazy from tracekit.inputs.settings import Settings
 lazy from tracekit.inputs.whole.one_file import read_file
 lazy from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
@@ -36,7 +34,6 @@ lazy from tracekit.inputs.whole.workers import watching_tasks
 lazy from tracekit.trace.files.kinds import PARQUET, FileKind
 lazy from tracekit.trace.files.output import is_device, require_replaceable, unused_name
 lazy from tracekit.trace.origins.stamp import Writer
-lazy from tracekit.trace.provenance.accounts import DRAFTED
 lazy from tracekit.trace.trace import Trace
 
 COLOURS = {
@@ -441,7 +438,4 @@ def read_one(
             raise
         note(f"note: {sources[0]} holds several runs; only {history.name} is read")
         trace = read_run([str(history)], settings, note, read_with_progress, output)
-    if not choices and any(account.reader == DRAFTED for account in trace.accounts):
-        saving = plain_of(how_to_save(sources))
-        note(f"note: the format is unknown, so the columns were guessed; {saving}")
     return trace
