@@ -1,44 +1,32 @@
-"""Chooses the mapping that ``convert --infer`` prints."""
+"""Chooses the text that ``--accept`` saves and ``convert --infer`` prints."""
 
-import re
 import tempfile
 import tomllib
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from tracekit.analysis.analyst import Analyst
 from tracekit.analysis.batch import Batch
-from tracekit.analysis.verdicts.draft_advice import templates_for_other_lines
-from tracekit.base.words import clean
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files
+from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.read.drafts.infer import Draft
-from tracekit.inputs.read.drafts.log_columns import inline
-from tracekit.inputs.read.language.line import parse_line
-from tracekit.inputs.recognize.choice import INFER, ByMapping, Choice
+from tracekit.inputs.recognize.choice import ByDraft, ByMapping
+from tracekit.inputs.recognize.drafting import logs_in
 from tracekit.inputs.recognize.suggestions import LogShapes
 from tracekit.inputs.whole.guessed_lines import have_same_events, read_if_small
-from tracekit.inputs.whole.many_files import draft_for
+from tracekit.inputs.whole.many_files import Origins, draft_for
+from tracekit.inputs.whole.row_kinds.proposing import propose_draft
 from tracekit.inputs.whole.runs import read_runs
 from tracekit.results import Verdict
-from tracekit.trace.provenance.accounts import joint_uses
-from tracekit.trace.provenance.guesses import ANY_FIELD
+from tracekit.trace.provenance.guesses import ANY_FIELD, guesses_among
+from tracekit.trace.provenance.proposals import Proposal, name_mapping
 from tracekit.trace.trace import Trace
 
-EXPRESSIBLE = {
-    "absent",
-    "drafted",
-    "event",
-    "one_recorder",
-    "operation",
-    "run",
-    "templates",
-    "text",
-    "unwrap",
-}
-"""The keys of a draft that [lines] can keep or replace."""
+HOW_TO_EDIT = "# To correct a label or a column, edit it below. See `tracekit explain mapping`."
 REVIEW = "this mapping is a guess. Review it before you rely on a verdict."
 COMPLETE = (
     "tracekit cannot tell what these lines mean. Give a verb to those that matter, "
@@ -63,7 +51,20 @@ def write_mapping(files: Files, corrections: Sequence[str] = ()) -> tuple[str, s
         and (table := _list_shapes(files))
     ):
         return table, COMPLETE
-    return _say_in_lines(draft, files) or draft.text, REVIEW
+    config = Config(given={"from_": (ByDraft(corrections=tuple(corrections)),)})
+    return choose_text(_find_proposal(draft, files, config), files, config), REVIEW
+
+
+def _find_proposal(draft: Draft, files: Files, config: Config) -> Proposal:
+    """Returns the proposal that analyzing small files shows, or else one for their start."""
+    paths = list(files.paths.values())
+    with suppress(TracekitError, OSError):
+        runs = read_runs(files, config).runs if read_if_small(paths) else ()
+        proposals = {account.proposal for run in runs for account in run.accounts} - {None}
+        if len(proposals) == 1 and (proposal := proposals.pop()):
+            return proposal
+    logs = list(draft.trials) or [log for path in paths for log in logs_in(as_file(path))]
+    return propose_draft(draft, logs, name_mapping(*paths))
 
 
 def _list_shapes(files: Files) -> str:
@@ -71,96 +72,75 @@ def _list_shapes(files: Files) -> str:
     return log_shapes.as_table() if log_shapes.shapes else ""
 
 
-def _say_in_lines(draft: Draft, files: Files) -> str | None:
-    """Returns a draft as a [lines] table, if that keeps its events, its doubts and its verdicts."""
-    if not draft.is_of_prose or not tomllib.loads(draft.text).keys() <= EXPRESSIBLE:
-        return None
-    # They name columns that lines do not have.
-    if any(other.sources for other in draft.mapping.other_readings):
-        return None
+def choose_text(proposal: Proposal, files: Files, config: Config) -> str:
+    """Returns what to save for a proposal that `config` has led to.
+
+    That is its [lines] table if a trial on the files shows the same events, doubts and verdicts.
+    Otherwise it is the mapping itself, below the screen.
+    """
+    if proposal.as_lines and _read_alike(proposal, files, config):
+        return proposal.as_lines
+    if not proposal.kinds or "lines" in tomllib.loads(proposal.text):
+        return proposal.text
+    screen = "".join(f"# {line}\n" for line in proposal.lay_out(in_full=True))
+    return f"{screen}{HOW_TO_EDIT}\n\n{proposal.text}"
+
+
+def _read_alike(proposal: Proposal, files: Files, config: Config) -> bool:
+    """Whether a proposal's lines keep the events, the doubts and the verdicts of each run."""
     with (
         suppress(TracekitError, OSError),
         tempfile.TemporaryDirectory(prefix="tracekit-") as folder,
     ):
-        unsaved = _read(files, INFER) if read_if_small(list(files.paths.values())) else None
-        if unsaved is None or not joint_uses(unsaved.accounts):
-            return None
-        text = _write_table(draft, unsaved)
-        path = Path(folder, "draft.toml")
-        path.write_text(text, encoding="utf-8")
-        saved = _read(files, ByMapping(str(path)))
-        if (
-            saved is None
-            or not have_same_events(unsaved, saved)
-            or not _keeps_suspects(unsaved, saved)
-        ):
-            return None
-        return text if _verdicts(unsaved) == _verdicts(saved) else None
-    return None
+        path = Path(folder, proposal.name)
+        path.write_text(proposal.as_lines, encoding="utf-8")
+        with_lines = replace(config, given={**config.given, "from_": (ByMapping(str(path)),)})
+        guessed = read_runs(files, config)
+        saved = read_runs(files, with_lines)
+        if list(guessed.runs.values()) != list(saved.runs.values()) or not saved.runs:
+            return False
+        return all(
+            have_same_events(one, other) and _keeps_doubts(one, other)
+            for one, other in zip(guessed.runs, saved.runs, strict=True)
+        ) and _verdicts(guessed.runs, config) == _verdicts(saved.runs, with_lines)
+    return False
 
 
-def _write_table(draft: Draft, trace: Trace) -> str:
-    """Replaces the draft's pattern, templates and events.
-
-    Its top, its questions and its [run] stay as they are.
-    """
-    top = draft.text.partition("\n[")[0]
-    lines = [re.sub(r"(?m)^absent = .*\n", "", top).rstrip(), ""]
-    lines += [
-        "# A verb with ? allows a log without such lines. tracekit explain lines lists the verbs.",
-        "[lines]",
-    ]
-    for use in joint_uses(trace.accounts):
-        line = parse_line(use.line)
-        optional = re.sub(r"^\S+", r"\g<0>?", line.meaning)
-        lines += [
-            f"# {use.count:,} × {clean(use.example)}",
-            f"{inline(line.template)} = {inline(optional)}",
-        ]
-
-    if others := dict.fromkeys(templates_for_other_lines(trace).values()):
-        lines += [
-            "",
-            (
-                "# These lines were not understood. If one matters, name its values and give it a "
-                "verb."
-            ),
-        ]
-        lines += [f'{inline(template)} = ""' for template in others]
-    if questions := re.findall(r"(?m)^(?:unsure\.|unread\.|# Answer each).*", draft.text):
-        lines += ["", *dict.fromkeys(questions)]
-    if run := re.search(r"(?m)^\[run\](?:\n.+)*", draft.text):
-        lines += ["", run[0]]
-    return "\n".join([*lines, ""])
-
-
-def _read(files: Files, choice: Choice) -> Trace | None:
-    """Returns the run in some files, if there is exactly one."""
-    inputs = read_runs(files, Config(given={"from_": (choice,)}))
-    return next(iter(inputs.runs)) if len(inputs.runs) == 1 and not inputs.errors else None
-
-
-def _keeps_suspects(unsaved: Trace, saved: Trace) -> bool:
-    """Whether the lines that were not understood still block the same checks.
+def _keeps_doubts(guessed: Trace, saved: Trace) -> bool:
+    """Whether the open questions and the unread lines still block the same checks.
 
     This includes checks that nobody has asked for.
     """
 
-    def suspected(run: Trace) -> set[str]:
+    def list_doubts(run: Trace) -> set[object]:
+        shapes = (shape for account in run.accounts for shape in account.shapes)
+        others = (other for guess in guesses_among(run.inferred) for other in guess.alternatives)
         return {
-            field for account in run.accounts for shape in account.shapes for field in shape.fields
+            *(field for shape in shapes for field in shape.fields),
+            *((other.reading, other.fields, other.reverses) for other in others),
         }
 
-    return ANY_FIELD in suspected(saved) or suspected(unsaved) <= suspected(saved)
+    lost = list_doubts(guessed) - list_doubts(saved)
+    if ANY_FIELD in list_doubts(saved):
+        lost = {doubt for doubt in lost if not isinstance(doubt, str)}
+    asked = [(len(run.run.unsure), len(run.run.unread)) for run in (guessed, saved)]
+    return not lost and asked[0] == asked[1]
 
 
-def _verdicts(run: Trace) -> dict[str, Verdict]:
+def _verdicts(runs: Origins, config: Config) -> list[dict[str, Verdict]]:
+    """Returns the verdicts of each run's required checks, and any violation of another check."""
+    verdicts = []
     with Analyst() as analyst:
-        [(_, result)] = Batch(analyst, Config()).check({run: ()})
-    if isinstance(result, TracekitError):
-        raise result
-    return {
-        check.check: check.verdict
-        for check in result.required
-        if check.verdict is not Verdict.NOT_APPLICABLE
-    }
+        for _, result in Batch(analyst, config).check(runs):
+            if isinstance(result, TracekitError):
+                raise result
+            violated = (check for check in result.checks if check.verdict is Verdict.VIOLATED)
+            checks = (*result.required, *violated)
+            verdicts.append(
+                {
+                    one.check: one.verdict
+                    for one in checks
+                    if one.verdict is not Verdict.NOT_APPLICABLE
+                }
+            )
+    return verdicts

@@ -32,9 +32,10 @@ from tracekit.inputs.whole.one_file import Reader, read_span_files
 from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.inputs.whole.workers import count_tasks, share
 from tracekit.trace.files.storage import VirtualPath
-from tracekit.trace.provenance.accounts import DRAFTED
+from tracekit.trace.provenance.accounts import DRAFTED, Account
 from tracekit.trace.provenance.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.trace import Trace
+lazy from tracekit.trace.provenance.proposals import Proposal, name_mapping
 
 if TYPE_CHECKING:
     from tracekit.inputs.find.rotation import Rotated
@@ -272,7 +273,8 @@ class Logs:
 
         drafted = {paths: outcome for paths, outcome in outcomes.items() if drafts_of[paths]}
         used = {log: draft for log, draft in drafts.items() if draft is not NO_EVENTS}
-        return skipped | outcomes | self._with_guessed_lines(drafted, files, used)
+        outcomes |= self._with_guessed_lines(drafted, files, used)
+        return skipped | _with_proposals(outcomes, files, logs_of, used)
 
     def _with_guessed_lines(
         self,
@@ -421,6 +423,48 @@ class Logs:
             Assumed.READER, f"{listed(names)} are one rotated log", log.evidence, "--join"
         )
         return replace(trace, inferred=(*trace.inferred, guess))
+
+
+def _with_proposals(
+    outcomes: Mapping[Paths, Outcome],
+    files: Mapping[Paths, Path],
+    logs_of: Mapping[Paths, Sequence[Path]],
+    drafts: Mapping[Path, Draft],
+) -> dict[Paths, Outcome]:
+    """Gives all accounts that one draft has read the same proposal, with its kinds of rows."""
+    filled = dict(outcomes)
+    names: list[str] = []
+    for draft in dict.fromkeys(drafts.values()):
+        logs = [log for log in drafts if drafts[log] == draft]
+        traces = {
+            paths: outcome
+            for paths, outcome in filled.items()
+            if isinstance(outcome, list) and any(drafts.get(log) == draft for log in logs_of[paths])
+        }
+        accounts = [one for some in traces.values() for trace in some for one in trace.accounts]
+        if not any(_is_proposed_by(draft, account) for account in accounts):
+            continue
+        from tracekit.inputs.whole.row_kinds.proposing import propose_draft
+
+        names.append(name_mapping(*(files[paths] for paths in traces), taken=names))
+        tested = {use.line for account in accounts for use in account.templates}
+        proposal = propose_draft(draft, logs, names[-1], tested)
+        for paths, some in traces.items():
+            filled[paths] = [_with_proposal(trace, draft, proposal) for trace in some]
+    return filled
+
+
+def _is_proposed_by(draft: Draft, account: Account) -> bool:
+    """Whether an account has a draft's bare proposal, which may lack the draft's first lines."""
+    return account.proposal is not None and draft.text.endswith(account.proposal.text)
+
+
+def _with_proposal(log: Trace, draft: Draft, proposal: Proposal) -> Trace:
+    accounts = (
+        replace(one, proposal=proposal) if _is_proposed_by(draft, one) else one
+        for one in log.accounts
+    )
+    return replace(log, accounts=tuple(accounts))
 
 
 def draft_for(files: Mapping[str, Path], corrections: Sequence[str] = ()) -> Draft:

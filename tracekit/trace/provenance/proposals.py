@@ -9,10 +9,13 @@
 Most wrong guesses are about labels, and a retold row shows those better than a list of columns.
 """
 
+import re
+from collections.abc import Collection
 from dataclasses import KW_ONLY, field
 from pathlib import Path
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.spelling import common_prefix
 from tracekit.base.words import clean, count, shorten, wrapped
 
 OPEN = "VERB"
@@ -21,6 +24,7 @@ IGNORED = "ignore"
 LABEL = "PROPOSED"
 INDENT = 14
 SHOWN_KINDS = 12
+MIN_STEM = 3
 TAKEN_NAMES = ("", "tracekit", "pyproject")
 """tracekit would take such a file for its settings."""
 
@@ -94,10 +98,23 @@ class Proposal:
         return "\n".join(self.lay_out())
 
 
-def name_mapping(log: Path) -> str:
-    """Returns the name under which the mapping of a log, or of a folder of logs, is saved."""
-    stem = log.name.partition(".")[0].strip("-")
-    return "log.toml" if stem.lower() in TAKEN_NAMES else f"{stem}.toml"
+def name_mapping(*logs: Path, taken: Collection[str] = ()) -> str:
+    """Returns the name under which the mapping of some logs, or of a folder of logs, is saved.
+
+    It is the words that their names begin with, or else the name of their folder.
+    """
+    stems = [log.name.partition(".")[0] for log in logs]
+    stem = common_prefix(stems)
+    if len(set(stems)) > 1:
+        stem = re.sub(r"[\W\d_]+$", "", stem)
+        if len(stem) < MIN_STEM:
+            folders = {log.parent.name.partition(".")[0] for log in logs}
+            stem = folders.pop() if len(folders) == 1 else ""
+    stem = stem.strip("-")
+    if stem.lower() in TAKEN_NAMES:
+        stem = "log"
+    names = (f"{stem}.toml", *(f"{stem}-{number}.toml" for number in range(2, len(taken) + 2)))
+    return next(name for name in names if name not in taken)
 
 
 def _lay_out_kinds(kinds: tuple[RowKind, ...], width: int) -> list[str]:

@@ -31,6 +31,7 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.inputs.read.tables.records import RecordTable
 from tracekit.inputs.read.tables.selectors import Selector
+from tracekit.trace.building.assemble import UNKNOWN_KIND
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.provenance.accounts import (
     BROKEN,
@@ -164,6 +165,7 @@ class Accountant:
         is_other[leftovers.misfits] = False
         is_other[leftovers.undecoded] = False
         is_other[leftovers.broken] = False
+        is_other[leftovers.new_kinds] = False
         self.others = np.flatnonzero(is_other)
         self.near_misses = np.setdiff1d(leftovers.near_rows, announcements)
         ledger.undecoded = log.numbers[leftovers.undecoded] - 1
@@ -176,6 +178,7 @@ class Accountant:
             self._skip(some.shared, SHARED)
         self._skip(leftovers.misfits, NEAR)
         self._skip(leftovers.broken, BROKEN)
+        self._skip(leftovers.new_kinds, UNKNOWN_KIND)
 
     def close(
         self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch], tails: Tails

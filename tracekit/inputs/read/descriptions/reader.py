@@ -30,7 +30,7 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 from tracekit.inputs.read.descriptions.doubts.statuses import offer_statuses
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
 from tracekit.inputs.read.descriptions.doubts.unnamed_clients import doubt_one_client
-from tracekit.inputs.read.descriptions.doubts.unselected_rows import add_unselected
+from tracekit.inputs.read.descriptions.doubts.unselected_rows import add_new_kinds, add_unselected
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Batch, Fields
 from tracekit.inputs.read.descriptions.log import DescribedLog
@@ -239,10 +239,11 @@ def _match(
 ) -> tuple[list[Matches], Leftovers, Bool]:
     """Returns the matches of each template, the doubtful lines, and which rows have no match."""
     description = Description(mapping.lines)
-    if mapping.drafted:
+    if mapping.drafted and not description.is_of_cells:
         matcher = Matcher(log, description, is_drafted=True)
     else:
-        matcher = RecordMatcher(log, description, mapping.layout.by_cells)
+        by_cells = mapping.layout.by_cells
+        matcher = RecordMatcher(log, description, by_cells, is_drafted=mapping.drafted)
     is_free = matcher.is_free
     if log.header and log.records and log.records.is_csv:
         is_free &= numbers_of(pc.not_equal(log.texts, log.texts[log.header.row]))
@@ -254,6 +255,8 @@ def _match(
 
     leftovers = UnmatchedLines(matcher, matches).sort(data)
     leftovers = add_unselected(leftovers, log, matches, is_free, data)
+    if mapping.drafted and description.is_of_cells:
+        leftovers = add_new_kinds(leftovers, log, description, is_free)
     if reads_near_misses:
         for near in leftovers.near_misses:
             matches = [

@@ -48,10 +48,9 @@ from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.building.assemble import CORE
 from tracekit.trace.columns import matching, numbers_of
-from tracekit.trace.schema import Kind
 from tracekit.trace.tables.arrow_types import ROW_LABELS
 from tracekit.trace.trace import SkipKind, Trace
-from tracekit.vocabulary import find_field, summarize
+from tracekit.vocabulary import find_field
 lazy from tracekit.inputs.read.language.corrections import not_a_table, parse_corrections
 
 MAX_BYTES = 1 << 24
@@ -61,7 +60,6 @@ long."""
 SAMPLE = 2000
 DEPTH = 3
 PATHS = 120
-SHOWN = 3
 RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
 """Matches the rule that psql draws below its header, and its closing row count."""
 DRAFTED = "drafted = true    # delete this line once you have checked the mapping"
@@ -350,7 +348,7 @@ def _no_draft(path: Path, found: str) -> TracekitError:
 
 
 def _annotate(logs: Collection[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
-    """Puts comments above the mapping that say how it reads the logs."""
+    """Puts a comment above the mapping that says how much of the logs it reads."""
     accounts = [account for trace in traces for account in trace.accounts]
     layout = _parse_draft(body).layout
     understood = sum(
@@ -358,45 +356,11 @@ def _annotate(logs: Collection[Path], traces: Sequence[Trace], body: str, kind: 
     )
     ignored = sum(trace.set_aside.count_of(SkipKind.IGNORED) for trace in traces)
     total = understood + ignored + sum(account.not_understood for account in accounts)
-    missed = sorted(
-        (shape for account in accounts for shape in account.shapes),
-        key=lambda shape: not shape.fields,
-    )
     names = listed([path.name for path in logs])
-    comments = [
-        (
-            f"Guessed from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}, "
-            "such as:"
-        )
-    ]
-    events = [
-        (trace, row, _event(trace, row)) for trace in traces for row in range(min(len(trace), 200))
-    ]
-    events.sort(key=lambda event: event[2] is None)
-    comments += [
-        f"  {trace.source(row)}  {trace.event(row)} {text or 'internal'}"
-        for trace, row, text in events[:SHOWN]
-    ]
-    if missed:
-        comments += [
-            "Lines that were not understood, such as:",
-            *(f"  {shape.place}  {shape.example}" for shape in missed[:SHOWN]),
-        ]
-    text = "\n".join([*(f"# {clean(line)}" for line in comments), "", body])
+    comment = f"Guessed from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}."
+    text = f"# {clean(comment)}\n\n{body}"
     return Draft(
         text=text, kind=kind, understood=understood, total=total, checkable=NO_CHECK not in body
-    )
-
-
-def _event(trace: Trace, row: int) -> str | None:
-    """Describes an event in words, or else by its fields.
-
-    Returns None for an internal event that has neither.
-    """
-    fields = trace.fields(row)
-    text = summarize(fields, Kind(trace.kind[row]).label)
-    return (
-        text or " ".join(f"{name}={value}" for name, value in fields.items() if "." in name) or None
     )
 
 

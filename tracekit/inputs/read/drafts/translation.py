@@ -1,21 +1,26 @@
-"""Translates a draft of prose into ``TEMPLATE => VERB`` lines.
+"""Translates a draft into ``TEMPLATE => VERB`` lines.
 
-The result is only a proposal, since a draft can say more than lines can.
-`tracekit.inputs.whole.guessed_lines` tests it.
+A draft can say more than lines can, so the result must be tested before it reads a log.
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple
 
+import numpy as np
+
+from tracekit.base.arrays import Int64
+from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import common_prefix
+from tracekit.english.outcomes import MISSING_KEY, Meaning, find_meaning
+from tracekit.history.intervals import READS
 from tracekit.inputs.parse.times.dates import UNITS
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.language.line import PART
 from tracekit.inputs.read.language.mapping import MappingFile, Source
-from tracekit.inputs.read.language.message_templates import MEANING, Template, compile_template
+from tracekit.inputs.read.language.message_templates import MEANING, Template
 from tracekit.inputs.read.language.verbs import IGNORE, find_verb, short_verbs
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.rows.table import FILE, PATH, read_table
@@ -28,9 +33,12 @@ SAMPLE = 200
 TIME_FIELDS = {"time_ns": "time", "end": "time", "start": "start", "duration": "took"}
 AS_EVENT = {"argument": "value", "answer": "value", "outcome": "kind"}
 """The columns of an event that the keys of [operation] become."""
+WORDED = ("f", "kind", "name", "raft.role", "commit.vote", "commit.decision")
+"""The columns of an event that its verb can state."""
 
 
-class Origin(NamedTuple):
+@immutable_value
+class Origin:
     """Where a column of the trace comes from, in the rows of one template.
 
     Attributes
@@ -38,6 +46,7 @@ class Origin(NamedTuple):
     constant: its value, unless it comes from a `column` of the log.
     written, read: the column's values before and after the draft has changed them.
     unit: of a time.
+    members: the columns of a list, of which `column` is the first.
     """
 
     constant: str = ""
@@ -45,6 +54,14 @@ class Origin(NamedTuple):
     written: tuple[str, ...] = ()
     read: tuple[str, ...] = ()
     unit: str = ""
+    members: tuple[str, ...] = ()
+
+    @property
+    def setting(self) -> str:
+        """What stands for it after ``field=``. A column may have braces, as ``{a}/{b}`` has."""
+        if not self.column or "{" in self.column:
+            return self.column or self.constant
+        return f"{{{self.column}}}"
 
 
 def translate(mapping: MappingFile, data: bytes, *, mark_time: bool) -> list[str]:
@@ -53,43 +70,138 @@ def translate(mapping: MappingFile, data: bytes, *, mark_time: bool) -> list[str
     mark_time: give the time a placeholder even if it looks like a timestamp that is found without
         one.
     """
+    table = read_rows(mapping, data)
+    lines = translate_templates(mapping, table, mark_time=mark_time)
+    return list(dict.fromkeys(line for line, _ in lines))
+
+
+def read_rows(mapping: MappingFile, data: bytes) -> LogTable:
+    """Returns the rows of a log, with every column that a draft reads."""
     layout = mapping.layout
     groups = layout.pattern.groups if layout.pattern else ()
     paths = [*groups, *(path for source in mapping.sources for path in source.paths)]
-    table = read_table(data, layout, Path("log"), Needs(paths), Rejects(""))
-    if len(layout.templates) != 1:
-        return list(_lines_for_tags(mapping, table, groups, mark_time))
-    [(message, templates)] = layout.templates.items()
-    prefix = groups[: groups.index(message)] if message in groups else ()
-    lines = []
-    for template in templates:
-        fits = template.expression.found_in(table.column(message).texts())
-        if fits.any():
-            rows = table.take(fits.nonzero()[0][:SAMPLE])
-            lines.append(
-                _LineWriter(template, rows, prefix, message).write(
-                    _origins(mapping, rows), mark_time
-                )
-            )
-            table = table.select(~fits)
-    return list(dict.fromkeys(lines))
+    if mapping.label:
+        paths.append(mapping.label)
+    return read_table(data, layout, Path("log"), Needs(paths), Rejects(""))
 
 
-def _lines_for_tags(
-    mapping: MappingFile, table: LogTable, groups: tuple[str, ...], mark_time: bool
-) -> Iterator[str]:
-    """Yields a line for each tag that has a meaning, such as ``[LEADER]``, whatever follows it."""
-    any_message = compile_template("...", "tag")
-    for source in mapping.sources:
-        if source.target != "name" or not source.values or source.columns[0] not in groups:
-            continue
-        for tag in source.values:
-            rows = table.select(table.column(source.columns[0]).among([tag]))
-            if len(rows):
-                writer = _LineWriter(any_message, rows, groups[:-1], groups[-1])
-                writer.marks[source.columns[0]] = tag
-                origins = _origins(mapping, rows) | {"name": Origin(source.values[tag])}
-                yield writer.write(origins, mark_time)
+def translate_templates(
+    mapping: MappingFile, table: LogTable, *, mark_time: bool
+) -> Iterator[tuple[str, Int64]]:
+    """Yields the line for each template that occurs in a table, with the rows that it takes."""
+    groups = mapping.layout.pattern.groups if mapping.layout.pattern else ()
+    free = np.arange(len(table))
+    for message, templates in mapping.layout.templates.items():
+        prefix = groups[: groups.index(message)] if message in groups else ()
+        for template in templates:
+            fits = template.expression.found_in(table.column(message).take(free).texts())
+            if fits.any():
+                rows = table.take(free[fits][:SAMPLE])
+                writer = _LineWriter(template, rows, prefix, message)
+                yield writer.write(_origins(mapping, rows, AS_EVENT), mark_time), free[fits]
+                free = free[~fits]
+
+
+def translate_cells(
+    mapping: MappingFile, rows: LogTable, selected_by: Collection[str]
+) -> tuple[str, dict[str, str]]:
+    """Returns the verb and the settings for the rows of a table that agree in some columns."""
+    origins = _origins(mapping, rows, {"outcome": "kind"})
+    for target, origin in origins.items():
+        is_word = target in WORDED and len(set(origin.read)) == 1
+        if is_word and (origin.column in selected_by or target != "name"):
+            origins[target] = replace(origin, constant=origin.read[0])
+    if "f" in origins:
+        name, settings = _translate_call(mapping, origins, selected_by)
+        verb = find_verb(name) or Verb()
+    else:
+        meanings = rows.column(MEANING).without_unused().labels
+        name, verb = _choose_verb(origins, [one.replace(" ", "-") for one in meanings])
+        settings = {}
+
+    fields = {target: field for field, target in verb.fields.items()}
+    constants = {"kind": "internal", **verb.constants}
+    if verb.has_entry:
+        fields |= {"raft.entry_digests": "command", "raft.entry_terms": "entry_term"}
+        constants["raft.entry_terms"] = "[-1]"
+    for target, origin in origins.items():
+        field = fields.get(target, target)
+        if target in TIME_FIELDS:
+            field = _name_time(TIME_FIELDS[target], origin)
+        if not origin.constant or origin.constant != constants.get(target):
+            settings[field] = origin.constant if origin.column in selected_by else origin.setting
+    return name, dict(sorted(settings.items(), key=lambda setting: _rank_field(setting[0])))
+
+
+def find_status(mapping: MappingFile) -> Source | None:
+    """Returns the source of the word with which a row says how its call ended, if there is one."""
+    has_calls = any(source.target == "f" for source in mapping.sources)
+    targets = ("outcome", "kind") if has_calls and not mapping.operation else ("outcome",)
+    sources = (source for source in mapping.sources if source.target in targets and source.columns)
+    return next((one for one in sources if one.columns[0] not in (MEANING, mapping.label)), None)
+
+
+def _translate_call(
+    mapping: MappingFile, origins: dict[str, Origin], selected_by: Collection[str]
+) -> tuple[str, dict[str, str]]:
+    """Returns the verb of a call, and the settings for the parts that it takes out of `origins`."""
+    f = origins["f"].constant
+    kind = origins.pop("kind", Origin("ok")).constant
+    settings = {}
+    status = find_status(mapping)
+    if status and status.columns[0] not in selected_by:
+        settings = _state_outcomes(status)
+        kind = "ok"
+
+    argument = origins.pop("argument", None)
+    answer = origins.pop("answer", None)
+    if argument and len(argument.members) == 2:
+        origins["old"], argument = (Origin(column=name) for name in argument.members)
+    if value := answer if f in READS else argument:
+        origins["value"] = value
+    if answer and f not in READS and not (argument and argument.column == answer.column):
+        origins["answer"] = answer
+
+    whole_call = short_verbs().get(f, Verb())
+    if "f" in whole_call.constants and (mapping.operation or not _has_invocations(mapping)):
+        return f, settings if kind == "ok" else {"outcome": kind}
+    return {"invoke": "call", "fail": "fail", "info": "info"}.get(kind, "ok"), settings
+
+
+def _has_invocations(mapping: MappingFile) -> bool:
+    kinds = (source for source in mapping.sources if source.target == "kind")
+    return any(
+        "invoke" in source.values.values() if source.values else source.constant != "ok"
+        for source in kinds
+    )
+
+
+def _state_outcomes(status: Source) -> dict[str, str]:
+    """Returns the settings for a column of outcomes. Only words with another meaning are listed."""
+    field = "error" if status.default == "info" else "outcome"
+    words = defaultdict(list)
+    for word, outcome in (status.values or {}).items():
+        meaning = Meaning.NIL if outcome == "ok" and MISSING_KEY.search(word) else outcome
+        if outcome != "invoke" and meaning != find_meaning(word):
+            words[f"{meaning}_if"].append(word)
+    stated = {setting: ",".join(sorted(some)) for setting, some in words.items()}
+    return {field: f"{{{status.columns[0]}}}", **stated}
+
+
+def _name_time(field: str, origin: Origin) -> str:
+    is_number = all(re.fullmatch(r"[\d.]+", text) for text in origin.written[:SAMPLE])
+    return f"{field}_{origin.unit}" if is_number and UNITS.get(origin.unit) else field
+
+
+def _rank_field(field: str) -> tuple[bool, bool, bool]:
+    """Orders settings as people say them: who, what, with which outcome, and when."""
+    is_outcome = field in ("outcome", "error") or field.endswith("_if")
+    return field != "process", field.partition("_")[0] in TIME_FIELDS.values(), is_outcome
+
+
+def spell_settings(settings: Mapping[str, str]) -> list[str]:
+    """Returns the ``field=value`` words of a line."""
+    return [f"{field}={_quote(value)}" for field, value in settings.items()]
 
 
 def implied_names() -> set[str]:
@@ -101,11 +213,11 @@ def implied_names() -> set[str]:
     return {name for name in names if name.startswith(("raft.", "smr."))}
 
 
-def _origins(mapping: MappingFile, rows: LogTable) -> dict[str, Origin]:
+def _origins(mapping: MappingFile, rows: LogTable, renamed: Mapping[str, str]) -> dict[str, Origin]:
     """Finds the first source of each column that has values in the rows."""
     origins: dict[str, Origin] = {}
     for source in mapping.sources:
-        target = AS_EVENT.get(source.target, source.target)
+        target = renamed.get(source.target, source.target)
         if (
             target not in origins
             and rows.matching(source.only).all()
@@ -125,14 +237,22 @@ def _origin(source: Source, rows: LogTable) -> Origin | None:
     read = ColumnReader(rows, Rejects("")).read(as_text).without_unused().labels
     if not any(read):
         return None
+    if source.members:
+        return Origin(column=source.members[0], written=("",), read=("",), members=source.members)
     if column in ("", MEANING):
         return Origin(constant=read[0])
     written = rows.column(column).without_unused().labels
     return Origin(column=column, written=tuple(written), read=tuple(read), unit=source.unit or "ns")
 
 
-def _choose_verb(origins: Mapping[str, Origin]) -> tuple[str, Verb]:
-    """Returns the verb that says the most about an event, and nothing false."""
+def _choose_verb(
+    origins: Mapping[str, Origin], meanings: Collection[str] | None = None
+) -> tuple[str, Verb]:
+    """Returns the verb that says the most about an event, and nothing false.
+
+    meanings: those of a row's label. Any row of a table may have a commit index, so a verb such as
+        `commit`, which only its fields tell apart, must be one of them.
+    """
     constants = {target: origin.constant for target, origin in origins.items()}
     if "f" in origins and constants.get("kind") != "invoke":
         constants["kind"] = "ok"  # Any other outcome is a field.
@@ -151,7 +271,11 @@ def _choose_verb(origins: Mapping[str, Origin]) -> tuple[str, Verb]:
         verb = verbs[name]
         return len(stated(verb)), len(origins.keys() & verb.fields.values()) if verb.needs else 0
 
-    verbs = {name: verb for name, verb in short_verbs().items() if fits(verb)}
+    def is_meant(name: str, verb: Verb) -> bool:
+        is_implied = verb.constants.get("name") in implied
+        return meanings is None or name in meanings or not is_implied or bool(stated(verb))
+
+    verbs = {name: one for name, one in short_verbs().items() if fits(one) and is_meant(name, one)}
     best = max(verbs, key=coverage)
     full_name = constants.get("name", "")
     if best == "event" and "." in full_name and (verb := find_verb(full_name)):
@@ -203,17 +327,12 @@ class _LineWriter:
             # One placeholder takes all of [Node 1].
             prefix = prefix.replace(bracketed, "{process}")
             del self.settings["process"]
-        settings = [f"{field}={_quote(value)}" for field, value in self.settings.items()]
-        return " ".join([prefix + self._message(), "=>", name, *settings])
+        return " ".join([prefix + self._message(), "=>", name, *spell_settings(self.settings)])
 
     def _add_time(self, field: str, origin: Origin, mark_time: bool) -> None:
-        is_number = all(re.fullmatch(r"[\d.]+", text) for text in origin.written)
-        if not origin.column:
-            return
-        if is_number and UNITS.get(origin.unit):
-            self._mark(f"{field}_{origin.unit}", origin.column)
-        elif mark_time or field != "time":
-            self._mark(field, origin.column)
+        name = _name_time(field, origin)
+        if origin.column and (mark_time or name != "time"):
+            self._mark(name, origin.column)
 
     def _add_column(self, field: str, target: str, origin: Origin) -> None:
         """A placeholder is one word, so what all values have around it becomes fixed text."""
@@ -276,4 +395,5 @@ class _LineWriter:
 def _quote(value: str) -> str:
     if '"' in value:
         return f"'{value}'"
-    return f'"{value}"' if re.search(r"[\s;'\\]", value) else value
+    outside_braces = re.sub(r"\{[^{}']*\}", "", value)
+    return f'"{value}"' if re.search(r"[\s;'\\]", outside_braces) else value

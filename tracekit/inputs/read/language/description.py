@@ -14,12 +14,13 @@ from tracekit.english.outcomes import Meaning
 from tracekit.errors import TracekitError, nearest
 from tracekit.history.intervals import READS
 from tracekit.inputs.read.language.arithmetic import RANGE_VERBS, is_range, is_sum
-from tracekit.inputs.read.language.line import REFERENCE, Clause, Line, invalid_line
+from tracekit.inputs.read.language.line import EVERY_LINE, REFERENCE, Clause, Line, invalid_line
 from tracekit.inputs.read.language.verbs import HEADER, short_verbs
 from tracekit.trace.schema import FIELD, Type
 from tracekit.vocabulary import find_field, find_vocabulary
 from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 from tracekit.vocabulary.verbs import TRANSACTION_VERBS
+lazy from tracekit.inputs.read.tables.selectors import parse_selector
 
 NO_VERB = "no line has a verb that makes an event"
 OF_EVERY_VERB = ("process", "lamport", "vclock")
@@ -113,6 +114,12 @@ class Description:
     def events(self) -> list[tuple[Line, Clause]]:
         """The clauses that make events, with their lines."""
         return [(line, clause) for line in self.lines for clause in line.clauses if clause.is_event]
+
+    @cached_property
+    def is_of_cells(self) -> bool:
+        """Whether all lines with events select rows by their cells, or take every row."""
+        templates = (line.template for line, _ in self.events)
+        return all(one == EVERY_LINE or parse_selector(one) for one in templates)
 
     @cached_property
     def names_files(self) -> bool:

@@ -40,6 +40,7 @@ class Leftovers:
     undecoded: rows that are not text.
     breaks: by place, where a line breaks off that may be a shorter message (`Shape.breaks_at`).
     broken: rows that are damaged records, which any selector might have chosen.
+    new_kinds: rows of a table that no line of a saved guess selects.
     """
 
     near_misses: Sequence[Matches]
@@ -48,6 +49,7 @@ class Leftovers:
     undecoded: Int64
     breaks: Mapping[str, str]
     broken: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
+    new_kinds: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
 
     @property
     def near_rows(self) -> Int64:

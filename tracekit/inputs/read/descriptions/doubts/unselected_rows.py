@@ -14,9 +14,10 @@ from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.descriptions.matching.records import select_rows
+from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.verbs import IGNORE, NEW_RUN
 from tracekit.inputs.read.tables.records import RecordTable
-from tracekit.inputs.read.tables.selectors import Selector, without_spelling
+from tracekit.inputs.read.tables.selectors import Selector, parse_selector, without_spelling
 from tracekit.trace.columns import matching
 
 
@@ -54,6 +55,20 @@ def add_unselected(
         undecoded = unique(concat(undecoded, np.flatnonzero(is_undecoded)))
     broken = np.flatnonzero(is_damaged)
     return replace(leftovers, near_misses=near_misses, undecoded=undecoded, broken=broken)
+
+
+def add_new_kinds(
+    leftovers: Leftovers, log: DescribedLog, description: Description, is_free: Bool
+) -> Leftovers:
+    """Adds the rows that a saved guess does not select.
+
+    It lists every kind of row that the user has seen, so these may mean anything.
+    """
+    selectors = filter(None, (parse_selector(line.template) for line in description.templates))
+    labels = "|".join(re.escape(selector.names[0]) for selector in selectors)
+    is_row = log.records.is_record if log.records else matching(log.texts, rf"\b(?:{labels})=")
+    new = np.setdiff1d(np.flatnonzero(is_free & is_row), leftovers.broken)
+    return replace(leftovers, near_misses=[], new_kinds=new)
 
 
 def _have_cells(log: DescribedLog, among: Bool, selectors: Sequence[Selector]) -> Bool:

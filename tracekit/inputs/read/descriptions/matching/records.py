@@ -55,9 +55,14 @@ class RecordMatcher(Matcher):
     """
 
     def __init__(
-        self, log: DescribedLog, description: Description, by_cells: Collection[str]
+        self,
+        log: DescribedLog,
+        description: Description,
+        by_cells: Collection[str],
+        *,
+        is_drafted: bool = False,
     ) -> None:
-        super().__init__(log, description)
+        super().__init__(log, description, is_drafted=is_drafted)
         self._by_cells = by_cells
         self._selectors = {
             line.template: selector
