@@ -132,6 +132,6 @@ def _lay_out_kinds(kinds: tuple[RowKind, ...], width: int) -> list[str]:
         else:
             lines.append(f"{head:<{column}}{row}".rstrip())
         if kind.question:
-            question = clean(f"open question: {kind.question}")
+            question = clean(f"Open question: {kind.question}")
             lines += [below + line for line in wrapped(question, width - len(below))]
     return lines

@@ -31,13 +31,13 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.inputs.read.tables.records import RecordTable
 from tracekit.inputs.read.tables.selectors import Selector
-from tracekit.trace.building.assemble import UNKNOWN_KIND
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.provenance.accounts import (
     BROKEN,
     GLUED,
     NEAR,
     NEAR_MISS,
+    NEW_KIND,
     SAME_START,
     SHARED,
     Shape,
@@ -178,7 +178,7 @@ class Accountant:
             self._skip(some.shared, SHARED)
         self._skip(leftovers.misfits, NEAR)
         self._skip(leftovers.broken, BROKEN)
-        self._skip(leftovers.new_kinds, UNKNOWN_KIND)
+        self._skip(leftovers.new_kinds, NEW_KIND)
 
     def close(
         self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch], tails: Tails

@@ -30,12 +30,16 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 from tracekit.inputs.read.descriptions.doubts.statuses import offer_statuses
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
 from tracekit.inputs.read.descriptions.doubts.unnamed_clients import doubt_one_client
-from tracekit.inputs.read.descriptions.doubts.unselected_rows import add_new_kinds, add_unselected
+from tracekit.inputs.read.descriptions.doubts.unselected_rows import (
+    add_new_kinds,
+    add_unselected,
+    find_new_outcomes,
+)
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Batch, Fields
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matcher, Matches, merge_matches
-from tracekit.inputs.read.descriptions.matching.records import RecordMatcher
+from tracekit.inputs.read.descriptions.matching.records import RecordMatcher, select_rows
 from tracekit.inputs.read.descriptions.opening import open_lines, open_rows
 from tracekit.inputs.read.descriptions.operations.empty_cells import EmptyCells
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
@@ -255,8 +259,15 @@ def _match(
 
     leftovers = UnmatchedLines(matcher, matches).sort(data)
     leftovers = add_unselected(leftovers, log, matches, is_free, data)
-    if mapping.drafted and description.is_of_cells:
-        leftovers = add_new_kinds(leftovers, log, description, is_free)
+    if mapping.drafted and description.is_of_cells and log.records:
+        for position, some in enumerate(matches):
+            if (
+                some.selector
+                and (is_new := find_new_outcomes(some, log.records, description)).any()
+            ):
+                is_free[some.rows[is_new]] = True
+                matches[position] = select_rows(some.line, some.selector, some.rows[~is_new])
+        leftovers = add_new_kinds(leftovers, log.records, is_free)
     if reads_near_misses:
         for near in leftovers.near_misses:
             matches = [

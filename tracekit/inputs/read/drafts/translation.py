@@ -107,19 +107,21 @@ def translate_cells(
 ) -> tuple[str, dict[str, str]]:
     """Returns the verb and the settings for the rows of a table that agree in some columns."""
     origins = _origins(mapping, rows, {"outcome": "kind"})
+    meanings = [one.replace(" ", "-") for one in rows.column(MEANING).without_unused().labels]
     for target, origin in origins.items():
         is_word = target in WORDED and len(set(origin.read)) == 1
-        if is_word and (origin.column in selected_by or target != "name"):
+        if origin.column in selected_by and is_word:
+            origins[target] = Origin(constant=origin.read[0])
+        elif is_word and origin.read[0] in meanings:  # It chooses the verb, but is still read.
             origins[target] = replace(origin, constant=origin.read[0])
     if "f" in origins:
         name, settings = _translate_call(mapping, origins, selected_by)
         verb = find_verb(name) or Verb()
     else:
-        meanings = rows.column(MEANING).without_unused().labels
-        name, verb = _choose_verb(origins, [one.replace(" ", "-") for one in meanings])
+        name, verb = _choose_verb(origins, meanings)
         settings = {}
 
-    fields = {target: field for field, target in verb.fields.items()}
+    fields = {target: field for field, target in verb.fields.items() if field != "name"}
     constants = {"kind": "internal", **verb.constants}
     if verb.has_entry:
         fields |= {"raft.entry_digests": "command", "raft.entry_terms": "entry_term"}
@@ -128,8 +130,8 @@ def translate_cells(
         field = fields.get(target, target)
         if target in TIME_FIELDS:
             field = _name_time(TIME_FIELDS[target], origin)
-        if not origin.constant or origin.constant != constants.get(target):
-            settings[field] = origin.constant if origin.column in selected_by else origin.setting
+        if origin.column or origin.constant != constants.get(target):
+            settings[field] = origin.setting
     return name, dict(sorted(settings.items(), key=lambda setting: _rank_field(setting[0])))
 
 
@@ -145,7 +147,7 @@ def _translate_call(
     mapping: MappingFile, origins: dict[str, Origin], selected_by: Collection[str]
 ) -> tuple[str, dict[str, str]]:
     """Returns the verb of a call, and the settings for the parts that it takes out of `origins`."""
-    f = origins["f"].constant
+    f = origins["f"].constant or origins["f"].read[0]
     kind = origins.pop("kind", Origin("ok")).constant
     settings = {}
     status = find_status(mapping)
@@ -214,34 +216,35 @@ def implied_names() -> set[str]:
 
 
 def _origins(mapping: MappingFile, rows: LogTable, renamed: Mapping[str, str]) -> dict[str, Origin]:
-    """Finds the first source of each column that has values in the rows."""
+    """Finds the first source of each column that has values in the rows' first event."""
     origins: dict[str, Origin] = {}
-    for source in mapping.sources:
-        target = renamed.get(source.target, source.target)
-        if (
-            target not in origins
-            and rows.matching(source.only).all()
-            and (origin := _origin(source, rows))
-        ):
-            origins[target] = origin
+    for sources in (*mapping.events, mapping.operation):
+        if sources and rows.matching(sources[0].only).all():
+            for source in sources:
+                target = renamed.get(source.target, source.target)
+                if target not in origins and (origin := _origin(source, rows)):
+                    origins[target] = origin
+        if origins.keys() & {"kind", "f"}:
+            break
     return origins
 
 
 def _origin(source: Source, rows: LogTable) -> Origin | None:
-    column = next((name for name in source.columns if rows.column(name).present.any()), "")
+    reader = ColumnReader(rows, Rejects(""))
+    column = next((name for name in source.columns if reader.column(name).present.any()), "")
     if column in (FILE, PATH) or (source.per and not column):
         # Lines name the process after the file, and number a channel's messages, without being
         # told.
         return None
     as_text = replace(source, target="name", unit="")
-    read = ColumnReader(rows, Rejects("")).read(as_text).without_unused().labels
+    read = reader.read(as_text).without_unused().labels
     if not any(read):
         return None
     if source.members:
         return Origin(column=source.members[0], written=("",), read=("",), members=source.members)
     if column in ("", MEANING):
         return Origin(constant=read[0])
-    written = rows.column(column).without_unused().labels
+    written = reader.column(column).without_unused().labels
     return Origin(column=column, written=tuple(written), read=tuple(read), unit=source.unit or "ns")
 
 

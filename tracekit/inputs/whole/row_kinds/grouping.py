@@ -19,6 +19,7 @@ from tracekit.inputs.read.drafts.translation import (
     translate_templates,
 )
 from tracekit.inputs.read.language.corrections import parse_corrections
+from tracekit.inputs.read.language.description import ONLY_IF_SET
 from tracekit.inputs.read.language.line import REFERENCE
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
@@ -116,14 +117,15 @@ def _group_by_cells(sample: Sample, rows: Int64) -> dict[tuple[tuple[str, str], 
 
     groups = defaultdict(list)
     for place, (row, *values) in enumerate(zip(rows.tolist(), *columns, strict=True)):
+        label = labels[place]
         cells = list(zip(names, values, strict=True))
         if is_call[place]:
             cells.append((status_column, statuses[place]))
-        if labels[place] not in read:
-            del cells[1:]
-        others = ((name, value) for name, value in cells[1:] if value)
-        label = ((name, _shorten_label(value or "")) for name, value in cells[:1])
-        groups[(*label, *others)].append(row)
+        cells[1:] = [(name, value) for name, value in cells[1:] if value and label in read]
+        if cells:
+            is_plain = label in read and not re.search(r"[\d{}]", label or "")
+            cells[0] = (cells[0][0], label or "" if is_plain else _shorten_label(label or ""))
+        groups[tuple(cells)].append(row)
     return groups
 
 
@@ -184,9 +186,9 @@ def group_other_lines(sample: Sample, entries: Sequence[Entry]) -> list[Entry]:
 def first_words(line: str) -> str:
     """Returns a template for the start of a line, without any value. The rest may be secret."""
     masked = re.sub(r"[^\s=]*[\d@/][^\s=]*", "{}", message_of(line[:200]))
-    start = re.split(r"""[=,;"'|\t]|(?<=\w):|\{(?!\})""", masked)[0]
+    start = re.split(r"""[=,;"|\t]|(?<!\w)'|(?<=\w):|\{(?!\})""", masked)[0]
     words = re.match(rf"(?:(?:\{{\}}\s*)*\S+\s*){{,{FIRST_WORDS}}}", start)
-    return f"{words[0].strip() if words else ''} ...".lstrip()
+    return f"{words[0].strip()} ..." if words and re.search(r"\w", words[0]) else "..."
 
 
 def _judge_unread(sample: Sample, lines: Int64 | list[int]) -> str:
@@ -199,7 +201,7 @@ def share_settings(entries: Sequence[Entry]) -> tuple[dict[str, str], list[Entry
     if not read or any(entry.template == "*" for entry in entries):
         return {}, list(entries)
     shared = {name: one for name, one in read[0].items() if all(s.get(name) == one for s in read)}
-    shared.pop("f", None)
+    shared = _without(shared, ("f", *ONLY_IF_SET))
     return shared, [replace(one, settings=_without(one.settings, shared)) for one in entries]
 
 

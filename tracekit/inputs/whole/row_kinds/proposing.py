@@ -37,11 +37,13 @@ SUBJECTS = {
     "commit": "atomic commit",
     "snapshot": "snapshots",
     "broadcast": "broadcasts",
+    "replica.value": "replicas",
+    "replica.digest": "replicas",
     "f": "clients' calls",
     "vclock": "vector clocks",
     "lamport": "Lamport clocks",
 }
-"""What a log is about, by the first part of a field that its draft fills."""
+"""What a log is about, by a field, or the first part of one, that its draft fills."""
 KEPT = ("one_recorder", "unwrap")
 REPLACED = ("absent", "corrections", "csv", "drafted", "event", "ignore", "label", "operation")
 EXPRESSIBLE = {*KEPT, *REPLACED, "run", "templates", "text"}
@@ -51,6 +53,7 @@ QUESTION = r"(?m)^(?:unsure|unread)\..*"
 QUOTE = r": `(.+)`$"
 """Matches the unread line with which some questions end."""
 UNMAPPED = r"\n# Columns that are not mapped:\n(?:#   .*\n)*"
+UNREAD = r'(?m)^# "(.* .*)" = ""$'
 ANSWER = "# Open question: correct the entry below if needed, then delete the question's line."
 HOW_TO_EDIT = (
     "# To correct a label or a column, edit its line. `tracekit explain lines` lists the verbs.\n"
@@ -96,7 +99,8 @@ def propose_draft(
         is_translated = all(f"{one.template} => {one.verb}" in tested for one in entries)
     else:
         entries = group_cells(sample)
-        is_translated = sample.mapping.layout.absent <= NIL
+        layout = sample.mapping.layout
+        is_translated = layout.kind != "text" and layout.absent <= NIL
     shared, entries = share_settings(entries)
     entries += group_other_lines(sample, entries)
 
@@ -104,7 +108,8 @@ def propose_draft(
     kinds = {entry: list(split_by_outcome(sample, entry)) for entry in entries}
     for entry, own in kinds.items():
         asked = " ".join(question.text for question in questions if question.entry is entry)
-        own[0] = replace(own[0], question=asked)
+        meaning = OPEN if asked and not entry.is_read else own[0].meaning
+        own[0] = replace(own[0], meaning=meaning, question=asked)
     remarks = [f"Open question: {one.text}" for one in questions if one.entry is None]
 
     proposal = Proposal(
@@ -130,8 +135,8 @@ def _rank(kind: RowKind) -> tuple[bool, bool, bool, bool]:
 def _summarize(sample: Sample) -> str:
     """Says what the rows are about, and who wrote them."""
     mapping = sample.mapping
-    domains = {source.target.partition(".")[0] for source in mapping.sources}
-    subjects = [subject for domain, subject in SUBJECTS.items() if domain in domains]
+    domains = {name for one in mapping.sources for name in (one.target, one.target.split(".")[0])}
+    subjects = list(dict.fromkeys(SUBJECTS[domain] for domain in SUBJECTS if domain in domains))
     functions = (column for trace in sample.traces.values() if (column := trace.get("f")))
     if any(
         {"read", "write"}.intersection(one.to_arrow().unique().to_pylist()) for one in functions
@@ -172,12 +177,15 @@ def _list_remarks(sample: Sample, text: str) -> Iterator[str]:
         yield "Nothing says when a call began (start or took)."
     if "key" not in targets and "f" in targets and _summarize(sample).startswith("a store"):
         yield "Nothing names a key, so all calls are on one register."
-    yield from re.findall(r"(?m)^# (The log does not give the unit.*)", text)
+    for unit in dict.fromkeys(
+        re.findall(r"(?m)^# The log does not give the unit .*, so (\w+)", text)
+    ):
+        yield f"The log does not give the unit of its times, so {unit} is a guess."
 
-    unmapped = re.search(UNMAPPED, text)
-    if unmapped and not is_prose(sample.mapping):
-        names = re.findall(r"(?m)^#   (.+?): ", unmapped[0])
-        yield f"Not used, although the values vary: {listed(names)}."
+    used = {path for source in sample.mapping.sources for path in source.paths}
+    unused = [name for name in re.findall(r"(?m)^#   (.+?): ", text) if name not in used]
+    if unused and not is_prose(sample.mapping):
+        yield f"Not used, although the values vary: {listed(unused)}."
     if not sample.is_whole:
         yield f"The counts cover only the first {count(len(sample.table), 'row')}."
 
@@ -232,7 +240,8 @@ def _find_quoted(quote: str, sample: Sample, entries: Sequence[Entry]) -> Entry 
 
 
 def _tidy(text: str) -> str:
-    """Drops the comments that the screen replaces, and says at each question what to do."""
+    """Shortens the comments that quote unread lines, and says at each question what to do."""
+    text = re.sub(UNREAD, lambda line: f'# {inline(first_words(line[1]))} = ""', text)
     text = re.sub(rf"\A# Guessed from .*\n\n|{UNMAPPED}|# Answer each .*\n", "", text)
     text = re.sub(rf"(?m)(?:{QUESTION.removeprefix('(?m)')}\n)+", rf"{ANSWER}\n\g<0>", text)
     return re.sub(r"(?m)^suspect = .*", r"\g<0>; delete an entry once you have checked it", text)
@@ -278,9 +287,12 @@ def _write_lines(
             continue
         if entry is unread[0]:
             lines += ["", "# These are not read. If one matters, give it a verb."]
+        is_harmless = kinds[entry][0].meaning == IGNORED
         # First words could also begin a line that matters, so such lines are judged in each run.
-        is_ignored = entry.verb == IGNORED and is_table and not entry.template.endswith("...")
-        remark = f"{len(entry.lines):,} ×" + (", which may matter" if entry.verb == OPEN else "")
+        is_ignored = is_harmless and is_table and not entry.template.endswith("...")
+        remark = count(len(entry.lines), "row" if is_table else "line") + (
+            "" if is_harmless else ", which may matter"
+        )
         lines += [*ask(entry), f"{key} = {inline(IGNORED if is_ignored else '')}    # {remark}"]
     if run := re.search(r"(?m)^\[run\](?:\n.+)*", proposal.text):
         lines += ["", run[0]]

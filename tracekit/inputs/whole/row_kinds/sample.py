@@ -99,6 +99,8 @@ class Sample:
         if "f" in fields:
             return f"{who} {_retell_call(trace, rows[0], rows[-1])}"
 
+        if "smr.command" in fields:
+            fields.setdefault("name", "smr.apply")
         summary = summarize(fields, Kind(trace.kind[rows[0]]).label)
         unsaid = [name for name in fields if "." in name and name not in (LABEL, OUTCOME_WORD)]
         summary = summary or " ".join(
@@ -127,7 +129,7 @@ def _retell_call(trace: Trace, first: int, last: int) -> str:
     spelled = shorten(f"{f}({', '.join(parts)})", 60)
     if kind is not Kind.OK:
         return f"called {spelled}{ENDINGS.get(kind, '')}"
-    is_step = meaning_of(f) and "key" in call and (argument != "null" or f == "delete")
+    is_step = meaning_of(f) and (argument != "null" or f == "delete")
     done = describe_step(f, key, argument) if is_step else f"completed {spelled}"
     return done if result in (argument, "null") else f"{done} and got {shorten(result, 40)}"
 

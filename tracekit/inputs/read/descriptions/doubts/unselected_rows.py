@@ -8,16 +8,19 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, concat, unique
 from tracekit.base.spelling import letters_of
+from tracekit.english.outcomes import read_outcome
 from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
 from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.descriptions.matching.records import select_rows
+from tracekit.inputs.read.descriptions.outcomes import matches_stated
 from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.language.line import REFERENCE
 from tracekit.inputs.read.language.verbs import IGNORE, NEW_RUN
 from tracekit.inputs.read.tables.records import RecordTable
-from tracekit.inputs.read.tables.selectors import Selector, parse_selector, without_spelling
+from tracekit.inputs.read.tables.selectors import Selector, without_spelling
 from tracekit.trace.columns import matching
 
 
@@ -57,18 +60,29 @@ def add_unselected(
     return replace(leftovers, near_misses=near_misses, undecoded=undecoded, broken=broken)
 
 
-def add_new_kinds(
-    leftovers: Leftovers, log: DescribedLog, description: Description, is_free: Bool
-) -> Leftovers:
+def add_new_kinds(leftovers: Leftovers, records: RecordTable, is_free: Bool) -> Leftovers:
     """Adds the rows that a saved guess does not select.
 
     It lists every kind of row that the user has seen, so these may mean anything.
     """
-    selectors = filter(None, (parse_selector(line.template) for line in description.templates))
-    labels = "|".join(re.escape(selector.names[0]) for selector in selectors)
-    is_row = log.records.is_record if log.records else matching(log.texts, rf"\b(?:{labels})=")
-    new = np.setdiff1d(np.flatnonzero(is_free & is_row), leftovers.broken)
+    new = np.setdiff1d(np.flatnonzero(is_free & records.is_record), leftovers.broken)
     return replace(leftovers, near_misses=[], new_kinds=new)
+
+
+def find_new_outcomes(some: Matches, records: RecordTable, description: Description) -> Bool:
+    """Returns which selected rows have no outcome, or one that is neither common nor stated."""
+    clause = some.line.clauses[0]
+    column = REFERENCE.fullmatch(description.settings_of(some.line, clause).get("outcome", ""))
+    if not column or not description.outcome_names(some.line, clause):
+        return np.zeros(len(some.rows), np.bool_)
+    stated = [*description.stated_outcomes, *clause.outcomes]
+    words = records.cells(column[1]).take(some.rows).without_unused()
+    known = [
+        word
+        for word in filter(None, words.labels)
+        if read_outcome(word) or any(matches_stated(word, pattern) for pattern in stated)
+    ]
+    return ~words.among(known)
 
 
 def _have_cells(log: DescribedLog, among: Bool, selectors: Sequence[Selector]) -> Bool:
