@@ -232,8 +232,7 @@ class Analyst:
 
     def read_joined(self, paths: Sequence[str], config: Config) -> Inputs:
         """Reads some of the files of `read` again, as ``--join`` would."""
-        files = Files({path: self._files.paths[path] for path in paths}, self._files.named)
-        return self._read_runs(files, config.joining(*paths), read_file)
+        return self._read_runs(self._files.only(paths), config.joining(*paths), read_file)
 
     def quote_logs(
         self, error: TracekitError, only: Iterable[str] | None = None, stall: Stall | None = None

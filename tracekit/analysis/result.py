@@ -20,7 +20,7 @@ from tracekit.execution import Execution
 from tracekit.inputs.find.samples import find_sample
 from tracekit.results import Cause, CheckResult, Verdict, Violation, codes_json
 from tracekit.trace.origins.runner_tests import RunnerTest
-from tracekit.trace.provenance.accounts import Account
+from tracekit.trace.provenance.accounts import Account, proposals_of
 from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.provenance.skip_codes import count_by_code
 from tracekit.trace.run import PROGRESS
@@ -29,6 +29,7 @@ from tracekit.trace.trace import SetAside
 if TYPE_CHECKING:
     from tracekit.analysis.ids.model import IdSummary
     from tracekit.analysis.summary.model import LogSummary
+    from tracekit.trace.provenance.proposals import Proposal
 
 EXIT_CODES: Mapping[Verdict, int] = {
     Verdict.HOLDS: 0,
@@ -54,6 +55,8 @@ class TraceSummary:
     accounts: tuple[Account, ...] = ()
     is_drafted_prose: bool = field(default=False, kw_only=True, compare=False)
     """Whether all events were guessed from the sentences of text logs in an unknown format."""
+    is_proposed: bool = field(default=False, kw_only=True, compare=False)
+    """Whether it was read with a guessed mapping that has not been accepted before."""
     test: RunnerTest | None = field(default=None, kw_only=True)
     """The test that the run comes from, if its log is the output of ``go test``."""
 
@@ -149,6 +152,18 @@ class RunResult:
     """The required checks that the user chose, rather than the input."""
     ids: IdSummary | None = field(default=None, kw_only=True)
     """The ids that ``--per`` found, in groups by their steps. None without that option."""
+    if_accepted: RunResult | None = field(default=None, kw_only=True, compare=False)
+    """What the run would give if its guessed mapping were accepted. None if no guess is open."""
+
+    @property
+    def proposals(self) -> tuple[Proposal, ...]:
+        """The mappings that were guessed, one for each kind of log. ``format=`` takes them."""
+        return proposals_of(self.trace.accounts)
+
+    @property
+    def proposal(self) -> Proposal | None:
+        """The first of `proposals`, which is usually the only one. None if nothing was guessed."""
+        return next(iter(self.proposals), None)
 
     @property
     def rule_counts(self) -> tuple[RuleCount, ...]:
@@ -234,7 +249,10 @@ class RunResult:
 
         accounts = tuple(account.without_unshown_text() for account in self.trace.accounts)
         trace = replace(self.trace, accounts=accounts)
-        return replace(self, trace=trace, checks=checks, stall=stall, outages=outages)
+        if_accepted = None if self.if_accepted is None else self.if_accepted.without_unshown_lines()
+        return replace(
+            self, trace=trace, checks=checks, stall=stall, outages=outages, if_accepted=if_accepted
+        )
 
     def to_json(self) -> dict[str, Any]:
         """The result as the JSON contract ``tracekit.result/1``."""
@@ -265,8 +283,24 @@ class RunResult:
             "outages": [outage.to_json() for outage in public.outages],
             "last_errors": self.log_summary.list_last_errors() if self.log_summary else [],
             **({"ids": self.ids.to_json()} if self.ids else {}),
+            **self._describe_open_guess(),
             "checks": [c.to_json() for c in public.checks],
         }
+
+    def _describe_open_guess(self) -> dict[str, Any]:
+        if self.if_accepted is None:
+            return {}
+        proposals = [
+            {
+                "name": proposal.name,
+                "summary": proposal.summary,
+                "shared": proposal.shared,
+                "kinds": [asdict(kind) for kind in proposal.kinds],
+                "remarks": list(proposal.remarks),
+            }
+            for proposal in self.proposals
+        ]
+        return {"proposals": proposals, "verdict_if_accepted": str(self.if_accepted.verdict)}
 
 
 def _with_places_only(check: CheckResult, except_in: Violation | None) -> CheckResult:

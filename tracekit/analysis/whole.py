@@ -418,6 +418,7 @@ def summarize(trace: Trace, digest: str) -> TraceSummary:
         title=title(trace),
         accounts=trace.accounts,
         is_drafted_prose=_is_drafted_prose(trace),
+        is_proposed=trace.run.marks.is_proposed,
         test=marked_test(trace.run),
     )
 

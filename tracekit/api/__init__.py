@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, get_args
 from tracekit.analysis import whole
 from tracekit.analysis.analyst import Analyst, Resources, check_whole
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.withholding import accept, withhold
 from tracekit.api.result import Result
 from tracekit.base.line_options import Lines, as_lines
 from tracekit.base.words import parse_duration, parse_size
@@ -22,7 +23,7 @@ from tracekit.execution import Execution, Options
 from tracekit.history.models.choice import parse_model
 from tracekit.history.models.model import Model
 from tracekit.history.models.user import model_of
-from tracekit.inputs.recognize.choice import parse_choices, with_lines
+from tracekit.inputs.recognize.choice import Formats, parse_formats, with_lines
 from tracekit.inputs.settings import Settings as RunSettings
 from tracekit.inputs.whole.python_values import Source, trace_of
 
@@ -75,7 +76,8 @@ class Settings(TypedDict, total=False):
     per: Names
     rules: Names
     rule: Names
-    format: Names
+    format: Formats
+    accept: bool
     lines: Lines | None
     causality: Causality
     skew: Duration
@@ -116,7 +118,8 @@ def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result:
     per: where the id of each order or job is, like ``--per``: ``"order_id"``, ``"queued {id} as"``.
     rules, rule: what each id must obey, like ``--rule``: ``"charged at most once"``.
     format: a format's name, a mapping's path or ``"reader.py:events"``, like ``--from``. Default:
-        detected.
+        detected. It also takes `Result.proposal` or `Result.proposals`.
+    accept: let a guessed mapping decide, like ``--accept``, but without saving it.
     lines: what the lines of a log mean, like ``--line``:
         ``"{process} leads term {term} => leader"``, a list of such strings, or a dictionary from
         templates to meanings. Without a verb, they correct the guess for a table.
@@ -151,8 +154,9 @@ def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result:
         raise
     # A new execution keeps the events alive, but not everything that the checks derived from them.
     kept = result.require_execution()
-    result = replace(result, execution=Execution(kept.trace, kept.options))
-    return Result(**vars(result))
+    trace = accept(kept.trace) if settings.get("accept") else kept.trace
+    public = Result(**vars(replace(result, execution=Execution(trace, kept.options))))
+    return public if settings.get("accept") else withhold(public)
 
 
 def _analyze(source: Source | Execution, keywords: Settings) -> RunResult:
@@ -216,16 +220,18 @@ def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
     options = _options(
         source.options if isinstance(source, Execution) else Options(), settings, keywords
     )
-    if not isinstance(source, Execution):
-        return Execution(trace_of(source, settings), options)
+    is_accepted = keywords.get("accept", False)
     if (
-        options == source.options
+        isinstance(source, Execution)
+        and options == source.options
+        and not is_accepted
         and not (settings.complete or settings.join or settings.repeats or settings.order)
         and settings.settle is None
         and "channel.fifo" not in settings.check
     ):
         return source  # with all that the caller has already derived from it
-    return Execution(trace_of(source.trace, settings), options)
+    trace = trace_of(source.trace if isinstance(source, Execution) else source, settings)
+    return Execution(accept(trace) if is_accepted else trace, options)
 
 
 def settings_of(keywords: Settings) -> RunSettings:
@@ -278,9 +284,7 @@ def settings_of(keywords: Settings) -> RunSettings:
         monitor=tuple(monitors),
         per=names(keywords.get("per")),
         rule=names(keywords.get("rules")) + names(keywords.get("rule")),
-        from_=with_lines(
-            parse_choices(names(keywords.get("format"))), as_lines(keywords.get("lines"))
-        ),
+        from_=with_lines(parse_formats(keywords.get("format")), as_lines(keywords.get("lines"))),
         model=_model(keywords.get("model")),
         expect=keywords.get("expect"),
         causality=causality,

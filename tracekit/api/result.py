@@ -154,7 +154,7 @@ class Result(RunResult):
         write_report(self, self.require_execution(), path, lines=lines)
 
     def __str__(self) -> str:
-        return defuse(render(self))
+        return defuse(render(self, accept="accept=True"))
 
     def __repr__(self) -> str:
         return outline(self)

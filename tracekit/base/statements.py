@@ -51,6 +51,8 @@ class Why(Code):
     """The analysis was interrupted."""
     OPEN_QUESTION = "open-question"
     """The mapping has a question that is still unanswered."""
+    NOT_ACCEPTED = "not-accepted"
+    """The mapping is a guess that the user has not accepted."""
     UNKNOWN_CLAIM = "unknown-claim"
     """The run claims a check that does not exist."""
 

@@ -13,6 +13,7 @@ from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.reading_options import (
     BRIEF_READING,
+    accept_option,
     from_option,
     line_option,
     order_option,
@@ -49,7 +50,15 @@ GROUPS = {
         "--rule",
         "--budget",
     ),
-    "Reading the files": ("--line", "--from", "--join", "--separate-tests", "--order", "--repeats"),
+    "Reading the files": (
+        "--accept",
+        "--line",
+        "--from",
+        "--join",
+        "--separate-tests",
+        "--order",
+        "--repeats",
+    ),
     "What to assume about the run": ("--model", "--causality", "--skew", "--complete", "--settle"),
     "Output": (
         "--report",
@@ -118,7 +127,7 @@ Exit codes:
   0    All required checks hold.
   1    A required check is violated.
   2    The arguments are wrong, or a file cannot be read or written.
-  3    Nothing is violated, but a required check is UNKNOWN or nothing was examined.
+  3    A required check is UNKNOWN, nothing was examined, or a guess awaits --accept.
   101  tracekit hit an internal error.""",
 )
 @click.argument(
@@ -190,6 +199,7 @@ Exit codes:
         "A and B are words of your lines. May be repeated."
     ),
 )
+@accept_option
 @line_option
 @from_option
 @click.option(
@@ -426,13 +436,14 @@ def command(
     config_file: str | None,
     no_config: bool,
     verbose: bool,
+    accept: bool,
     **settings: Any,
 ) -> int:
     """Check recorded runs, and show the events behind each violation.
 
     TRACE is a file, a folder, an archive, a glob, s3://BUCKET/PATH, or - for standard input. If you
-    name a file whose format is not in `tracekit list formats`, tracekit guesses a mapping for it.
-    For a log in your own words, say what its lines mean with --line.
+    name a file whose format is not in `tracekit list formats`, tracekit proposes a mapping, which
+    gives a verdict once you add --accept. Or say what its lines mean with --line.
 
     Only required checks decide the verdict and the exit code. Other checks are measured, and never
     fail a run.
@@ -443,7 +454,7 @@ def command(
         write_for_programs()
     config = config_of(config_file, no_config, settings)
     known = _baseline(baseline or config.baseline, update_baseline)
-    delivery = Delivery(shown, files, known, update_baseline, verbose, elapsed)
+    delivery = Delivery(shown, files, known, update_baseline, verbose, elapsed, accept)
 
     if follow:
         unusable = {

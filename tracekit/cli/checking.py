@@ -33,6 +33,7 @@ from tracekit.report.ci.outcome import CheckedRun, Outcome
 from tracekit.report.terminal import is_fruitless_draft
 from tracekit.trace.run import PROGRESS
 lazy from tracekit.analysis.summary.unread import is_shown_as_table
+lazy from tracekit.cli.accepting import save_proposals
 lazy from tracekit.cli.follow import followed, without_stories
 lazy from tracekit.cli.many_runs import show_runs
 lazy from tracekit.cli.unchecked import UncheckedLogs, are_logs
@@ -41,6 +42,7 @@ lazy from tracekit.inputs.config import Config
 lazy from tracekit.inputs.find.paths import Files
 lazy from tracekit.report.ci.groups import RunGroup, find_test_failure
 lazy from tracekit.report.html import write_report
+lazy from tracekit.trace.provenance.proposals import Proposal
 
 
 class _Page(NamedTuple):
@@ -134,12 +136,12 @@ class _Output:
         # An execution is large, so it is kept only for a report.
         execution = result.execution
         result = replace(result, notes=(*result.notes, *self.unused_settings), execution=None)
+        run = self.delivery.admit(CheckedRun(result, tuple(paths)))
         if self.report and execution:
             named = self.arguments if self.total == 1 else paths
             options = as_options(self.config.settings(*paths).from_)
-            self.pages.append(_Page(result, execution, shell.inputs(named) + options))
+            self.pages.append(_Page(run.result, execution, shell.inputs(named) + options))
 
-        run = self.delivery.apply_baseline(CheckedRun(result, tuple(paths)))
         self.runs.append(run)
         if not self.are_many and not self._is_fruitless(run) and NOT_CHECKED not in result:
             self.clear_progress()
@@ -159,6 +161,9 @@ class _Output:
         outcome = self.delivery.write(outcome)
         written_report = None
         unwritten = list(outcome.unwritten)
+        if self.delivery.accepts_guesses:
+            with collect_error(unwritten):
+                save_proposals(self._list_proposals(unchecked), self.config, self.delivery.tell)
         if self.report and (self.pages or unchecked):
             with collect_error(unwritten), status("writing the report"):
                 is_draft_wanted = any(self.config.settings(*run.files).from_ for run in fruitless)
@@ -174,6 +179,19 @@ class _Output:
         elif unchecked:
             unchecked.close(self.delivery, outcome.exit_code, written_report)
         return outcome.exit_code
+
+    def _list_proposals(self, unchecked: UncheckedLogs | None) -> list[tuple[Proposal, Files]]:
+        """Returns the proposals that have been shown, each with the files of its first run."""
+        proposals: dict[Proposal, Sequence[str]] = {}
+        for run in self.runs:
+            for proposal in () if self._is_fruitless(run) else run.result.proposals:
+                proposals.setdefault(proposal, run.files)
+        for proposal in getattr(unchecked, "proposals", ()) if unchecked else ():
+            proposals.setdefault(proposal, list(self.sources.paths))
+        for path, error in self.inputs.errors.items():
+            if error.proposal and path not in self.unknown_logs:
+                proposals.setdefault(error.proposal, [path])
+        return [(proposal, self.sources.only(paths)) for proposal, paths in proposals.items()]
 
     def _show_unchecked(
         self, fruitless: list[CheckedRun], analyst: Analyst, *, follows_groups: bool
@@ -240,15 +258,17 @@ def check_followed(
     """Follows logs until they end or a signal arrives, and returns the exit code."""
     with (
         limited_to(resources.memory),
-        followed(logs, config, resources, state, delivery.shown, delivery.baseline) as result,
+        followed(logs, config, resources, state, delivery) as result,
     ):
         command = shell.command(*sys.argv[1:])
         rests_on = (*result.rests_on, *config.describe(*logs))
         run = CheckedRun(replace(result, command=command, rests_on=rests_on), tuple(logs))
-        run = delivery.apply_baseline(run)
+        run = delivery.admit(run)
 
         delivery.show_run(run if delivery.verbose else without_stories(run), among=1)
         outcome = delivery.write(Outcome([run], {}))
+        if delivery.accepts_guesses:
+            save_proposals(((one, Files()) for one in result.proposals), config, delivery.tell)
         delivery.show_summary(outcome, "--report, without --follow")
     return outcome.exit_code
 

@@ -9,7 +9,13 @@ from tracekit.base import shell
 from tracekit.cli.completion import exports, offer
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.output import emit
-from tracekit.cli.reading_options import from_option, line_option, order_option, repeats_option
+from tracekit.cli.reading_options import (
+    accept_option,
+    from_option,
+    line_option,
+    order_option,
+    repeats_option,
+)
 from tracekit.cli.text import prepare_trace, read_one, status
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.recognize.choice import Choice, corrections_of, with_lines
@@ -19,9 +25,11 @@ lazy from tracekit.analysis.converting.skipped_logs import with_skipped_logs
 lazy from tracekit.base.arrays import Rows
 lazy from tracekit.base.statements import facts_of
 lazy from tracekit.base.words import clean, count
+lazy from tracekit.cli.accepting import saving_unread, settle
 lazy from tracekit.cli.show import row_of
 lazy from tracekit.execution import Execution
 lazy from tracekit.exports.export import Export
+lazy from tracekit.inputs.config import Config
 lazy from tracekit.inputs.find.paths import find_files
 lazy from tracekit.inputs.open.text import head_of
 lazy from tracekit.inputs.read.mappings.guessing import with_open_questions
@@ -32,6 +40,8 @@ lazy from tracekit.trace.damage.repetitions import declare_repeats
 lazy from tracekit.trace.origins.stamp import Writer
 lazy from tracekit.trace.trace import Trace
 
+OWN_FORMATS = ("parquet", "tracekit-jsonl", "tracekit-csv")
+
 
 @click.command(
     short_help="Convert logs to another format, or guess a mapping.",
@@ -39,7 +49,7 @@ lazy from tracekit.trace.trace import Trace
 Examples:
   tracekit convert n1.jsonl n2.jsonl n3.jsonl -o run.parquet
   tracekit convert trace.ndjson --from etcd-raft-trace -o run.parquet
-  tracekit convert node.log --infer > node.toml
+  tracekit convert node.log --accept -o run.parquet
   tracekit convert node.log --from node.toml -o run.parquet
   tracekit convert run.parquet -o run.csv
   tracekit convert run.parquet --to shiviz -o run.txt
@@ -66,6 +76,7 @@ Examples:
         "instead of converting them."
     ),
 )
+@accept_option
 @line_option
 @from_option
 @order_option
@@ -105,6 +116,7 @@ def command(
     repeats: str | None,
     target: str | None,
     infer: bool,
+    accept: bool,
     where: str | None,
     around: str | None,
 ) -> None:
@@ -133,7 +145,18 @@ def command(
 
     writer = Writer("convert", output, sources)
     prepare_trace(writer, "--output", export.kind)
-    trace = read_one(sources, with_lines(from_, lines), output, order)
+    choices = with_lines(from_, lines)
+    config = Config(given={"from_": choices, "order": order})
+    with saving_unread(config, is_accepted=accept):
+        trace = read_one(sources, choices, output, order)
+    trace = settle(trace, config, output, is_accepted=accept)
+    if trace.run.marks.is_proposed and export.window is None and export.name not in OWN_FORMATS:
+        raise TracekitError(
+            "TK304",
+            f"{export.name} cannot mark its events as a guess",
+            at=output,
+            help="add --accept if the proposed lines are right, or write .parquet, .jsonl or .csv",
+        )
     if repeats:
         trace = declare_repeats(trace, repeats)
     if trace.notes:

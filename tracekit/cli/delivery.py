@@ -14,6 +14,7 @@ from tracekit.base.words import clean, count
 from tracekit.cli.output import emit, finish_despite_output
 from tracekit.cli.text import style, width, writable
 from tracekit.errors import TracekitError
+lazy from tracekit.analysis.withholding import withhold
 lazy from tracekit.inputs.config import Config
 lazy from tracekit.report.ci.baseline import Baseline
 lazy from tracekit.report.ci.github import append_summary
@@ -71,6 +72,7 @@ class Delivery(NamedTuple):
     update_baseline: bool
     verbose: bool
     elapsed: Callable[[], float]
+    accepts_guesses: bool = False
 
     @property
     def has_text(self) -> bool:
@@ -117,7 +119,10 @@ class Delivery(NamedTuple):
         if self.files or self.update_baseline or report:
             finish_despite_output()
 
-    def apply_baseline(self, run: CheckedRun) -> CheckedRun:
+    def admit(self, run: CheckedRun) -> CheckedRun:
+        """Withholds the verdicts of an unaccepted guess, and applies the baseline."""
+        if run.result.trace.is_proposed and not self.accepts_guesses:
+            run = replace(run, result=withhold(run.result))
         if not self.baseline:
             return run
         return self.baseline.apply(run, widen=self.update_baseline)
@@ -156,10 +161,14 @@ class Delivery(NamedTuple):
                 _write(outcome, name, file)
         return replace(outcome, unwritten=unwritten)
 
+    def tell(self, text: str) -> None:
+        """Prints text that people must see, even if standard output is for a program."""
+        emit(text, err=self.shown not in LOGS)
+
     def log(self, text: str) -> None:
         """Prints text for people. It goes to standard error if a CI host reads standard output."""
         if self.has_text:
-            emit(text, err=self.shown not in LOGS)
+            self.tell(text)
 
 
 def split_outputs(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:

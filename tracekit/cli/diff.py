@@ -11,6 +11,7 @@ from tracekit.cli.text import read_one, status, width, writable
 from tracekit.inputs.recognize.choice import Choice, with_lines
 from tracekit.trace.files import kinds
 lazy from tracekit.analysis.whole import analyze
+lazy from tracekit.analysis.withholding import withhold
 lazy from tracekit.base.words import clean, count, wrapped
 lazy from tracekit.execution import Execution
 lazy from tracekit.report.divergence import Divergence
@@ -58,7 +59,9 @@ def command(
     emit(_text(divergence))
     if report:
         with status("writing the report"):
-            write_difference(divergence, [analyze(run) for run in divergence.runs], report)
+            write_difference(
+                divergence, [withhold(analyze(run)) for run in divergence.runs], report
+            )
     emit(f"\nHTML report: {report or '--report diff.html'}")
     return 0
 

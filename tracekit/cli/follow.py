@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
 from tracekit.analysis.analyst import HORIZON, Resources
@@ -25,7 +26,8 @@ from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall
 from tracekit.base.memory import BASE
-from tracekit.base.words import clean, count, listed, wrapped
+from tracekit.base.words import clean, count, listed, plain, wrapped
+from tracekit.cli.delivery import Delivery
 from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
@@ -39,6 +41,7 @@ from tracekit.inputs.recognize.drafting import find_repeating
 from tracekit.report.ci.baseline import Baseline
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.finding import LABEL
+from tracekit.report.proposed import make_tentative
 from tracekit.report.stall import LABELS, describe_stall
 from tracekit.report.terminal import render_violation
 from tracekit.results import CheckResult, Verdict, Violation, violation_json
@@ -111,11 +114,13 @@ class Terminal:
     shown: the format of standard output.
     is_known: whether the baseline accepts a violation.
     lists_stalls: whether JSON Lines include stalls, which ``--check progress`` asks for.
+    is_proposed: whether the logs are read with an unaccepted guess, so violations are suspected.
     """
 
     shown: str = "text"
     is_known: Callable[[Violation], bool] = lambda violation: False
     lists_stalls: bool = False
+    is_proposed: Callable[[], bool] = lambda: False
     _has_line: bool = False
     _last: Status | None = None
     _pause_s: float = FIRST_LINE_S
@@ -125,6 +130,10 @@ class Terminal:
     def violation(self, violation: Violation, id: str) -> None:
         """Prints a violation."""
         self.clear()
+        if self.is_proposed():  # A program that reads the findings would take it for certain.
+            text = make_tentative(render_violation(violation, plain, width()), style)
+            emit(f"{text}\n", err=self.shown not in ("text", "github"))
+            return
         is_known = self.is_known(violation)
         if self.shown == "jsonl":
             finding = {"schema": FINDING, "id": id, "check": violation.check, "accepted": is_known}
@@ -165,7 +174,7 @@ class Terminal:
         for name in sorted(set(status.missing) - self._told):
             self.note(f"waiting for {name}, which does not exist yet")
         self._told |= set(status.missing)
-        line = clean(describe_status(status))
+        line = clean(describe_status(status, is_proposed=self.is_proposed()))
         last = self._last
         now = time.monotonic()
         if sys.stderr.isatty():
@@ -197,13 +206,14 @@ def _gist(status: Status) -> object:
     return status.events, status.violations, status.is_behind, status.missing, set(status.silent)
 
 
-def describe_status(status: Status) -> str:
+def describe_status(status: Status, *, is_proposed: bool = False) -> str:
     """Returns the status line.
 
     For example: ``following: 1,200 events, no violations; n2.jsonl has been silent for 12 s``.
     """
     activity = "catching up" if status.is_behind else "following"
-    violations = count(status.violations, "violation") if status.violations else "no violations"
+    noun = "suspected violation" if is_proposed else "violation"
+    violations = count(status.violations, noun) if status.violations else f"no {noun}s"
     clauses = [f"{activity}: {count(status.events, 'event')}, {violations}"]
     if status.stall:
         clauses.append("the run is stuck" if status.stall.is_stuck else "the run may be stuck")
@@ -253,8 +263,7 @@ def followed(
     config: Config,
     resources: Resources,
     state: str | None,
-    shown: str,
-    known: Baseline | None,
+    delivery: Delivery,
 ) -> Iterator[RunResult]:
     """Follows logs until they end or a signal arrives, and yields the result.
 
@@ -269,7 +278,8 @@ def followed(
             "remove --follow",
         )
     horizon = HORIZON if resources.horizon is None else resources.horizon
-    terminal = Terminal(shown, _known_to(known, names), PROGRESS in config.settings(*names).check)
+    is_known = _known_to(delivery.baseline, names)
+    terminal = Terminal(delivery.shown, is_known, PROGRESS in config.settings(*names).check)
     with ExitStack() as stack:
         stack.callback(terminal.clear)
         file = _open_state(state, names, describe_task(names, config, horizon), terminal)
@@ -278,6 +288,8 @@ def followed(
             stack.callback(lambda: file.close(remove=is_over))
         with_events = _skip_server_logs(names, config, terminal)
         progress, notes = _resume(file, state is not None, with_events, terminal)
+        if not delivery.accepts_guesses:
+            terminal.is_proposed = partial(_is_proposed, progress.logs)
         room = resources.memory - BASE
         choices = choices_by_file({name: _path_of(name) for name in names}, config, join=True)
         inputs = [
@@ -297,6 +309,10 @@ def followed(
         terminal.clear()
         yield replace(result, notes=(*notes, *result.notes))
         is_over = has_ended or (state is None and signal.SIGTERM not in received)
+
+
+def _is_proposed(logs: Sequence[FollowedLog]) -> bool:
+    return any(log.summary and log.sample.run.marks.is_proposed for log in logs)
 
 
 def _skip_server_logs(names: Sequence[str], config: Config, terminal: Terminal) -> Sequence[str]:
@@ -438,12 +454,18 @@ def _stopped_by_signals(follower: Follower) -> Iterator[list[int]]:
 
 def without_stories(run: CheckedRun) -> CheckedRun:
     """The run with only the numbers of its violations, since each has been printed."""
+    return replace(run, result=_without_stories(run.result))
+
+
+def _without_stories(result: RunResult) -> RunResult:
+    if result.if_accepted is not None:
+        return replace(result, if_accepted=_without_stories(result.if_accepted))
     checks = (
         replace(
             check, violations=(), violations_total=check.violations_total or len(check.violations)
         )
         if check.check != PROGRESS
         else check
-        for check in run.result.checks
+        for check in result.checks
     )
-    return replace(run, result=replace(run.result, checks=tuple(checks)))
+    return replace(result, checks=tuple(checks))

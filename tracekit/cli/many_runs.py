@@ -34,7 +34,9 @@ def show_runs(
         if not is_shown_later(run) and NOT_CHECKED not in run.result:
             result = batch.complete(run.files, run.result)
             batch.analyst.progress("", 0, 0)
-            delivery.show_run(replace(run, result=result), among)
+            if result is not run.result:
+                run = delivery.admit(replace(run, result=result))
+            delivery.show_run(run, among)
     return groups
 
 

@@ -10,6 +10,7 @@ from tracekit.base.words import clean
 from tracekit.cli import analyze
 from tracekit.cli.output import emit
 from tracekit.cli.text import avoid_pandas_import, read_with_progress
+lazy from tracekit.cli.accepting import saving_unread, settle
 lazy from tracekit.errors import TracekitError
 lazy from tracekit.inputs.config import Config
 lazy from tracekit.inputs.find.paths import Files
@@ -21,7 +22,7 @@ lazy from tracekit.trace.trace import Trace
 
 SHARED = (
     "check", "never", "inevitable", "monitor", "from_", "model", "expect", "causality", "skew", "budget", "complete",
-    "lines", "order", "repeats", "settle", "config_file", "no_config",
+    "accept", "lines", "order", "repeats", "settle", "config_file", "no_config",
 )  # fmt: skip
 
 
@@ -54,6 +55,7 @@ def read_with_settings(
     output: a file that the caller is going to write. It must not be one that is read.
     """
     given = dict(options)
+    is_accepted = given.pop("accept")
     config = analyze.config_of(given.pop("config_file"), given.pop("no_config"), given)
     paths: list[str] = []
 
@@ -73,7 +75,9 @@ def read_with_settings(
         emit(clean(line), err=True)
 
     avoid_pandas_import()
-    trace = read_run(sources, config.settings(), note, read_with_progress, output, gather)
+    with saving_unread(config, is_accepted=is_accepted):
+        trace = read_run(sources, config.settings(), note, read_with_progress, output, gather)
+    trace = settle(trace, config, output or "What follows", is_accepted=is_accepted)
     for sentence in config.describe(*paths):
         note(f"note: {sentence}")
     return trace, config.settings(*paths)

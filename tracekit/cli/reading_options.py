@@ -1,4 +1,4 @@
-"""``--from`` and ``--line``, which every command that reads logs has."""
+"""``--from``, ``--line`` and the other options of the commands that read logs."""
 
 import click
 
@@ -6,11 +6,20 @@ from tracekit.cli.completion import formats, offer
 from tracekit.inputs.recognize.choice import parse_choices
 
 BRIEF_READING = {
+    "--accept": "Accept and save a guessed mapping.",
     "--line": "Say what a line of your log means.",
     "--from": "Use this format or mapping instead of detecting it.",
 }
 """What ``-h`` says about them."""
 
+accept_option = click.option(
+    "--accept",
+    is_flag=True,
+    help=(
+        "Take a guessed mapping as your own, so that it gives a verdict, "
+        "and save it in the current folder for --from. Without this, a guess only makes a proposal."
+    ),
+)
 line_option = click.option(
     "--line",
     "lines",

@@ -23,6 +23,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice, as_options, with_lines
 lazy from tracekit.analysis.causes import with_server_events
 lazy from tracekit.analysis.whole import analyze, title
+lazy from tracekit.analysis.withholding import withhold
 lazy from tracekit.base.words import clean, count, listed, wrapped
 lazy from tracekit.execution import Execution, Options
 lazy from tracekit.explain.why import explain
@@ -225,7 +226,7 @@ def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int
     emit(explanation_text(explanation, width(), style))
     if links := describe_links(execution, _list_involved(execution, row, explanation.violation)):
         emit("".join(f"\n  {line}" for link in links for line in wrapped(link, width() - 2)))
-    return 0 if explanation.check else 3
+    return 0 if explanation.check and not trace.run.marks.is_proposed else 3
 
 
 def _list_involved(execution: Execution, row: int, violation: Violation | None) -> list[int]:
@@ -391,7 +392,7 @@ def _serve(execution: Execution, event: str | None, option: str) -> None:
             execution, progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})")
         )
         say("drawing")
-        server = ReportServer(Report(result, execution))
+        server = ReportServer(Report(withhold(result), execution))
 
     with server, suppress(KeyboardInterrupt):
         emit(

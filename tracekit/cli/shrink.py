@@ -99,7 +99,9 @@ def _summary(excerpt: Excerpt, output: str) -> str:
     if violation.cause:
         sentences.append(violation.cause.summary)
 
-    if excerpt.proves:
+    if excerpt.trace.run.marks.is_proposed:
+        notes = ["The violation is only suspected, because the mapping is an unaccepted guess."]
+    elif excerpt.proves:
         notes = ["The excerpt proves the violation, regardless of what was left out."]
     else:
         notes = [

@@ -438,4 +438,6 @@ def read_one(
             raise
         note(f"note: {sources[0]} holds several runs; only {history.name} is read")
         trace = read_run([str(history)], settings, note, read_with_progress, output)
+    if trace.run.marks.is_proposed and not output:
+        note("note: the format is unknown, so the columns were guessed; tracekit analyze shows how")
     return trace

@@ -56,6 +56,7 @@ def render(
     width: int = WIDTH,
     *,
     lists_templates: bool = True,
+    accept: str = "--accept",
 ) -> str:
     """Renders a result as text, without the command's closing line.
 
@@ -65,7 +66,10 @@ def render(
     verbose: show every check with its method and time, and every listed violation.
     width: the terminal's width in characters.
     lists_templates: list the user's templates under READ, even without `verbose`.
+    accept: how the user's interface spells the option that accepts a guess.
     """
+    if result.if_accepted is not None:
+        return _render_proposed(result.if_accepted, style, verbose, width, accept)
     if not verbose:
         result = narrow_to_decided(result)
     if not verbose and result.verdict is Verdict.UNKNOWN:
@@ -76,6 +80,24 @@ def render(
     if not verbose and result.verdict is Verdict.VIOLATED and text.count("\n") >= MAX_LINES:
         text = _text(result, assumptions, style, width, verbose, brief=True)
     return _with_logs(text, result, width, verbose)
+
+
+def _render_proposed(
+    if_accepted: RunResult, style: Style, verbose: bool, width: int, accept: str
+) -> str:
+    """The title, the proposal, what it would give, and how to accept it."""
+    from tracekit.report import proposed
+
+    shown = proposed.without_proposed(if_accepted)
+    text = render(shown, proposed.without_verdict_colors(style), verbose, width)
+    head = _head(shown, proposed.without_verdict_colors(style), width, verbose)
+    blocks = [
+        head,
+        proposed.describe_proposals(if_accepted, width, in_full=verbose),
+        proposed.make_tentative(text.removeprefix(head).strip("\n"), style),
+        "\n".join(wrapped(clean(proposed.ask_to_accept(if_accepted, accept)), width)),
+    ]
+    return "\n\n".join(filter(None, blocks))
 
 
 def _shortest_unknown(result: RunResult, style: Style, width: int, lists_templates: bool) -> str:
@@ -106,6 +128,8 @@ def is_fruitless_draft(result: RunResult) -> bool:
         return False
     if NOT_CHECKED in result:
         return False
+    if result.if_accepted is not None:
+        return is_fruitless_draft(result.if_accepted)
     return all(
         check.verdict is Verdict.HOLDS for check in result.required if check.check in result.asked
     )
@@ -122,6 +146,9 @@ def narrow_to_decided(result: RunResult) -> RunResult:
     The verdict stays the same, so a result that is UNKNOWN only because of them stays whole.
     """
     result = without_guessed_stall(result)
+    if result.if_accepted is not None:
+        shown = set(narrow_to_decided(result.if_accepted))
+        return replace(result, checks=tuple(one for one in result.checks if one.check in shown))
     if not result.trace.is_drafted_prose or is_fruitless_draft(result):
         return result
     from tracekit.report.drafts import hide_undecided
@@ -200,6 +227,8 @@ def failed_checks(result: RunResult) -> list[CheckResult]:
 
 def explain(check: CheckResult, result: RunResult) -> str:
     """Renders one violated or unknown check as self-contained plain text."""
+    if result.if_accepted is not None:
+        return _explain_proposed(check, result.if_accepted)
     violated = check.verdict is Verdict.VIOLATED
     if violated and check.check == PROGRESS:
         text = _stall_block(result, plain, WIDTH)
@@ -208,6 +237,23 @@ def explain(check: CheckResult, result: RunResult) -> str:
     else:
         (text,) = _unknown_blocks([check], result, plain, WIDTH)
     return f"{text}\n\n{assumptions_block(result, False, WIDTH)}".rstrip()
+
+
+def _explain_proposed(withheld: CheckResult, if_accepted: RunResult) -> str:
+    from tracekit.report import proposed
+
+    shown = proposed.without_proposed(if_accepted)
+    check = shown[withheld.check] if withheld.check in shown else withheld
+    if check.verdict is Verdict.HOLDS:
+        text = labelled_block("HOLDS", [what_holds([check], with_sizes=True)], WIDTH)
+    else:
+        text = explain(check, shown)
+    blocks = [
+        proposed.describe_proposals(if_accepted, WIDTH),
+        proposed.make_tentative(text, plain),
+        clean(proposed.ask_to_accept(if_accepted)),
+    ]
+    return "\n\n".join(filter(None, blocks))
 
 
 def render_violation(violation: Violation, style: Style, width: int) -> str:

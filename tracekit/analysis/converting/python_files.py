@@ -1,7 +1,6 @@
 """`read_trace`, `read_traces` and `write_parquet`, which take the sources that `analyze` takes."""
 
 import os
-from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -12,7 +11,7 @@ from tracekit.base.line_options import Lines
 from tracekit.base.statements import Key, key_of
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.archives import is_pipe
-from tracekit.inputs.recognize.choice import Choice
+from tracekit.inputs.recognize.choice import Choice, Formats
 from tracekit.inputs.recognize.near_traces import needs_draft, readers_of
 from tracekit.inputs.whole.one_file import choices_of, read_file
 from tracekit.trace import parquet
@@ -25,9 +24,7 @@ lazy from tracekit.inputs.whole.python_values import DataFrameLike, Source
 lazy from tracekit.trace.origins.stamp import Writer
 
 
-def read_trace(
-    path: Source, format: str | Sequence[str] | None = None, *, lines: Lines | None = None
-) -> Trace:
+def read_trace(path: Source, format: Formats = None, *, lines: Lines | None = None) -> Trace:
     """Reads one run. The parameters are those of `read_traces`.
 
     Raises
@@ -48,7 +45,7 @@ def read_trace(
 
 def read_traces(
     path: Source,
-    format: str | Sequence[str] | None = None,
+    format: Formats = None,
     progress: Progress | None = None,
     *,
     lines: Lines | None = None,

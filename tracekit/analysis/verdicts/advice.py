@@ -19,8 +19,7 @@ MAX_EVENTS_TO_TRY = 100_000
 def advise(results: list[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:
     """Adds the next steps to undecided results. It changes no verdict."""
     advised = _suggest_complete(results, execution, judge)
-    advised = [_allow_for_jumps(result, advised, execution.trace) for result in advised]
-    return [suggest_meaning(result, execution) for result in advised]
+    return [_allow_for_jumps(result, advised, execution.trace) for result in advised]
 
 
 def _suggest_complete(
@@ -71,16 +70,6 @@ def _allow_for_jumps(
         is_complete = step.startswith("--complete")
         steps.append(f"{step}, including each restart and snapshot" if is_complete else step)
     return replace(result, tried=tuple(steps))
-
-
-def suggest_meaning(result: CheckResult, execution: Execution) -> CheckResult:
-    """Adds advice on ``--line`` to a required check that a drafted log leaves undecided."""
-    is_drafted = any(account.reader == DRAFTED for account in execution.trace.accounts)
-    if not is_drafted or not result.required or result.verdict is not Verdict.UNKNOWN:
-        return result
-    from tracekit.analysis.verdicts.draft_advice import with_line_advice
-
-    return with_line_advice(result, execution)
 
 
 def _shows_losses(execution: Execution) -> bool:

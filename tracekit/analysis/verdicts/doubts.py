@@ -53,7 +53,6 @@ OPEN_FAMILIES = ("monitor", "predicate")
 ONE_CHECK = "check:"
 """Starts a subject of a question that is the name of a check, and not of a field."""
 DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
-GIVE_VERBS = "give each kind of row a verb with --line (tracekit explain tables)"
 
 
 @immutable

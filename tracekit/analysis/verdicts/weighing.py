@@ -34,7 +34,6 @@ from dataclasses import replace
 
 from tracekit.analysis.verdicts.doubts import (
     DECIDED,
-    GIVE_VERBS,
     Doubt,
     Judge,
     ambiguity,
@@ -59,7 +58,7 @@ from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.origins.excerpt import Mark
-from tracekit.trace.provenance.accounts import DRAFTED, Shape
+from tracekit.trace.provenance.accounts import DRAFTED, Shape, proposals_of
 from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, Guess, guesses_among
 from tracekit.trace.run import SUBJECTS
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace, is_converted
@@ -132,16 +131,11 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return result
     if _is_sample(trace):  # The parts have sifted their violations, whose events it lacks.
         return result
-    from tracekit.analysis.verdicts.draft_advice import describe_guess, steps_to_confirm
+    from tracekit.analysis.verdicts.draft_advice import describe_guess
     from tracekit.analysis.verdicts.draft_suspicions import sift_violations
 
     def is_read(field: str) -> bool:
         return reads(result.check, (field,))
-
-    def is_confirmed(described: Trace) -> bool:
-        other = Execution(described, execution.options)
-        again = weigh(judge(other, {result.check}), other, judge)
-        return any(one.violations for one in again if one.check == result.check)
 
     def list_more() -> list[Violation]:
         other = Execution(trace, replace(execution.options, listed=MAX_SIFTED))
@@ -155,7 +149,7 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return replace(result, violations=tuple(described), violations_total=total)
     if not evidence:
         return result
-    steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
+    steps = (f"check those lines in {_name_mapping(trace)}, then delete its line `drafted = true`",)
     quote = f": {evidence}"
     reason = Statement(
         Why.AMBIGUOUS, f"The log may have been misread{quote}.", key=Key.MISREAD, quoted=(quote,)
@@ -187,9 +181,7 @@ def require_shown(results: Sequence[CheckResult], execution: Execution) -> list[
         if not any(reads(check, (field,)) for check in deciding):
             doubts += _left_out(result, field, execution.trace)
         for doubt in doubts:
-            from tracekit.analysis.verdicts.advice import suggest_meaning
-
-            result = by_name[name] = suggest_meaning(withdraw(result, doubt), execution)
+            result = by_name[name] = withdraw(result, doubt)
     return list(by_name.values())
 
 
@@ -315,11 +307,9 @@ def _open_questions(
     question in both is also the likely reason why a required check is undecided.
     """
     run = trace.run
-    steps = ("answer the question in the mapping, and delete any line that asks it",)
+    steps = (f"answer the question in {_name_mapping(trace)}, and delete any line that asks it",)
     if run.marks.has_only_changes:  # State lines have no mapping.
         steps = ("correct that, and run the test again",)
-    elif (run.unsure or run.unread) and _is_drafted_table(trace):
-        steps = (GIVE_VERBS,)
     elif is_converted(trace):
         steps = ("analyze the original logs, or settle that and convert them again",)
     both = [question for question in run.unsure if question in run.unread]
@@ -343,10 +333,8 @@ def _open_questions(
             yield Doubt(result, reason, steps)
 
 
-def _is_drafted_table(trace: Trace) -> bool:
-    from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_table
-
-    return any(map(guesses_from_table, drafts_of(trace)))
+def _name_mapping(trace: Trace) -> str:
+    return "the mapping that --accept saves" if proposals_of(trace.accounts) else "the mapping"
 
 
 def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:

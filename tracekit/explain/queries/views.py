@@ -12,6 +12,7 @@ from tracekit.base.arrays import Int64, difference, order_by
 from tracekit.base.arrow_functions import take_or_null
 from tracekit.checks.consistency.history import transactional
 from tracekit.checks.isolation.transactions import F, Transactions
+from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.precedence.real_time import physical_clock
@@ -115,7 +116,17 @@ def transactions(execution: Execution) -> pa.Table:
 
 
 def violations(result: RunResult) -> pa.Table:
-    """A row for each of `Result.violations`."""
+    """A row for each of `Result.violations`.
+
+    Raises TracekitError TK324 if the mapping is a guess, since no rows would look like a pass.
+    """
+    if result.if_accepted is not None:
+        raise TracekitError(
+            "TK324",
+            "the violations are not known, because the mapping is a guess",
+            at=result.trace.path,
+            help="save it with tracekit analyze --accept, and pass it with --from",
+        )
     rows = []
     for found in result.violations:
         names = [event.event for event in found.events]

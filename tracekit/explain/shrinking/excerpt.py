@@ -34,6 +34,7 @@ from tracekit.registry import exports
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.files.output import same_file, unwritable, write_whole
 from tracekit.trace.origins.excerpt import Mark, mark_of
+from tracekit.trace.provenance.marks import PROPOSED
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import RUN_SEQ, Trace
@@ -62,7 +63,8 @@ class Excerpt:
     original_events: how many events the original has.
     minimal: whether no single event or call can be removed. It is false if the budget ran out
         first.
-    proves: whether the violation stands whatever was left out. If not, only the original proves it.
+    proves: whether the violation stands whatever was left out. If not, only the original proves it,
+        or its mapping is a guess that was not accepted.
     needs: the options that must be given again to analyze the excerpt, because they name Python
         code.
     notes: for an anonymous excerpt, what was not replaced.
@@ -168,12 +170,15 @@ def excerpt_of(
         target, trace, notes = anonymized(target, trace)
     (check,) = with_stored_cause([CheckResult(violations=(target.violation,))], target.mark)
     inputs = (*execution.trace.files, *map(Path, filter(None, [execution.trace.path])))
+    is_proposed = execution.trace.run.marks.is_proposed
+    if is_proposed:  # An anonymous run has lost its marks.
+        trace = replace(trace, run=trace.run.with_mark(PROPOSED))
     return Excerpt(
         trace=target.marked(trace),
         violation=replace(check.violations[0], check=violation.check),
         original_events=target.mark.events,
         minimal=minimal,
-        proves=target.mark.coverage is None,
+        proves=target.mark.coverage is None and not is_proposed,
         needs=target.mark.needs,
         notes=notes,
         _target=target,

@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from functools import cache
@@ -51,6 +51,10 @@ class Files:
     named: set[str] = field(default_factory=set)
     folders: list[list[str]] = field(default_factory=list)
     errors: dict[str, TracekitError] = field(default_factory=dict)
+
+    def only(self, names: Iterable[str]) -> Files:
+        """Returns those of the files that have one of some names."""
+        return Files({name: self.paths[name] for name in names if name in self.paths}, self.named)
 
     @property
     def on_disk(self) -> list[str]:

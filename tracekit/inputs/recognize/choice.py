@@ -16,11 +16,16 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
 from tracekit.base.usercode import names_file
 from tracekit.errors import TracekitError
+from tracekit.trace.provenance.proposals import Proposal
 lazy from tracekit.inputs.read.drafts.infer import Draft
 lazy from tracekit.inputs.read.language.corrections import parse_corrections
 lazy from tracekit.inputs.read.language.line import parse_line
 lazy from tracekit.inputs.read.language.mapping import MappingFile
-lazy from tracekit.inputs.read.language.mapping_parser import load_mapping, mapping_of_lines
+lazy from tracekit.inputs.read.language.mapping_parser import (
+    load_mapping,
+    mapping_of_lines,
+    parse_mapping,
+)
 
 
 @immutable_value
@@ -37,16 +42,20 @@ class ByMapping:
     file_names: what ``@file`` stands for in some logs, by their paths or names.
     is_joined: whether ``--join`` is given.
     by_cells: see `Layout`.
+    text: the mapping itself, if it is not in a file.
     """
 
     name: str
     file_names: Mapping[str, str] = field(default_factory=dict, compare=False)
     is_joined: bool = field(default=False, compare=False)
     by_cells: frozenset[str] = field(default=frozenset(), compare=False)
+    text: str = field(default="", repr=False)
 
     def load(self) -> MappingFile:
         """Reads the mapping. Raises TracekitError like `load_mapping`."""
-        return load_mapping(Path(self.name)).with_layout(
+        path = Path(self.name)
+        mapping = parse_mapping(self.text, path) if self.text else load_mapping(path)
+        return mapping.with_layout(
             file_names=self.file_names, is_joined=self.is_joined, by_cells=self.by_cells
         )
 
@@ -102,6 +111,8 @@ class ByDraft:
 
 WithMapping = ByMapping | ByLines
 Choice = ByFormat | ByMapping | ByLines | ByFunction | ByDraft
+Formats = str | Proposal | Sequence[str | Proposal] | None
+"""What Python's ``format=`` takes."""
 
 NATIVE = ByFormat("parquet")
 INFER = ByDraft()
@@ -121,6 +132,19 @@ def parse_choice(name: str) -> Choice:
 def parse_choices(names: Iterable[str]) -> tuple[Choice, ...]:
     """Parses the values of ``--from``. An empty one chooses nothing."""
     return tuple(parse_choice(name) for name in names if name)
+
+
+def parse_formats(formats: Formats) -> tuple[Choice, ...]:
+    """Parses the value of ``format=``."""
+    if isinstance(formats, str) or not isinstance(formats, Iterable):
+        formats = [formats] if formats else []
+    choices: list[Choice] = []
+    for one in formats:
+        if isinstance(one, Proposal):
+            choices.append(ByMapping(one.name, text=one.text))
+        elif one:
+            choices.append(parse_choice(str(one)))
+    return tuple(choices)
 
 
 def restore_choice(name: str) -> Choice:

@@ -27,10 +27,11 @@ from tracekit.inputs.recognize.choice import (
     ByDraft,
     ByMapping,
     Choice,
+    Formats,
     WithMapping,
     find_function,
     has_lines,
-    parse_choices,
+    parse_formats,
     with_lines,
 )
 from tracekit.inputs.recognize.choose_reader import mapping_for, validate_choice
@@ -88,10 +89,9 @@ def read_traces(
     return read_file(path, choices_of(format, lines), progress)
 
 
-def choices_of(format: str | Sequence[str] | None, lines: Lines | None) -> tuple[Choice, ...]:
+def choices_of(format: Formats, lines: Lines | None) -> tuple[Choice, ...]:
     """Returns the ways of reading that the parameters of `read_traces` allow."""
-    choices = parse_choices([format] if isinstance(format, str) else format or ())
-    return (*choices, *with_lines((), as_lines(lines)))
+    return (*parse_formats(format), *with_lines((), as_lines(lines)))
 
 
 def read_file(

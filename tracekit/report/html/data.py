@@ -153,7 +153,11 @@ class Report:
         results = causes_first(self.checks)
         if self.warning:
             results = [check for check in results if check.check != PROGRESS]
-        for check in sorted(results, key=lambda c: (not c.required, ORDER.index(c.verdict))):
+
+        def rank(check: CheckResult) -> tuple[bool, int]:
+            return not check.required, ORDER.index(self.verdict_if_accepted(check))
+
+        for check in sorted(results, key=rank):
             about = find_check(check.check)
             listed = [
                 Article(f"{self.prefix}{check.check}/{k}", check, about, violation, k)
@@ -161,6 +165,11 @@ class Report:
             ]
             articles += listed or [Article(f"{self.prefix}{check.check}", check, about)]
         return articles
+
+    def verdict_if_accepted(self, check: CheckResult) -> Verdict:
+        """What a check would give if the guessed mapping were accepted."""
+        if_accepted = self.result.if_accepted
+        return (check if if_accepted is None else if_accepted[check.check]).verdict
 
     @cached_property
     def stall(self) -> StallArticle | None:
@@ -375,6 +384,8 @@ class Report:
     def headline(self) -> str:
         """The reason for the verdict, in one line."""
         line = verdict_line(self.result)
+        if self.result.if_accepted is not None:
+            line = "the mapping is a guess, which gives no verdict until you accept it"
         if self.result.verdict is Verdict.HOLDS:
             line = "; ".join([line, *(text for text, _ in self.setbacks if text not in line)])
         elif self.warning not in line:

@@ -242,6 +242,11 @@ def has_other_lines(accounts: Iterable[Account]) -> bool:
     )
 
 
+def proposals_of(accounts: Iterable[Account]) -> tuple[Proposal, ...]:
+    """Returns the guesses that some inputs were read with, each once."""
+    return tuple({one.proposal.text: one.proposal for one in accounts if one.proposal}.values())
+
+
 def note_skipped(path: str, why: str) -> Statement:
     """Returns a trace's note on a file beside its logs that was not read."""
     return Statement(Assumed.READER, f"skipped {path}: {why}", path=path, **facts_of(why))
