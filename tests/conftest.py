@@ -14,7 +14,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests.support import assertions, checkout, costs, selection, sharing
+from tests.support import assertions, checkout, costs, guesses, selection, sharing
 from tests.support.corpora import CORPORA
 from tests.support.strategies import EXAMPLES
 
@@ -58,6 +58,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(checkout)
     if costs.FILE in os.environ:
         config.pluginmanager.register(costs)
+    config.pluginmanager.register(guesses)
     config.pluginmanager.register(selection)
     config.pluginmanager.register(sharing)
 

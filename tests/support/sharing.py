@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from tests.support.commands import run_here
+from tests.support.guesses import accepting
 
 
 class SharedResults(NamedTuple):
@@ -27,13 +28,17 @@ class SharedResults(NamedTuple):
         return json.loads(path.read_text())
 
     def analyze(self, case: dict[str, Any], *options: str) -> tuple[int, str, str]:
-        """Returns a stored case's exit code, output and errors. Patch nothing before this."""
+        """Returns a stored case's exit code, output and errors. Patch nothing before this.
+
+        A guessed mapping is accepted, unless the case says ``accept = false``.
+        """
 
         def run() -> tuple[int, str, str]:
-            done = run_here(["analyze", *case["run"], *options], case["folder"])
+            with accepting(case.get("accept", True)):
+                done = run_here(["analyze", *case["run"], *options], case["folder"])
             return done.returncode, done.stdout, done.stderr
 
-        return tuple(self.once((case["folder"], case["run"], options), run))
+        return tuple(self.once((case["folder"], case["run"], case.get("accept"), options), run))
 
     def result(self, case: dict[str, Any]) -> tuple[int, dict[str, Any]]:
         """Returns a stored case's exit code and its JSON result, which is empty after an error."""
