@@ -5,7 +5,7 @@ from pathlib import Path
 
 FOLDERS = [Path(__file__).parents[1] / "cases", Path(__file__).parents[1] / "released/stored"]
 CASES = [
-    case | {"folder": folder / case["folder"]}
+    {"accept": folder == FOLDERS[0]} | case | {"folder": folder / case["folder"]}
     for folder in FOLDERS
     for case in tomllib.loads((folder / "MANIFEST.toml").read_text("utf-8"))["case"]
 ]

@@ -28,17 +28,14 @@ class SharedResults(NamedTuple):
         return json.loads(path.read_text())
 
     def analyze(self, case: dict[str, Any], *options: str) -> tuple[int, str, str]:
-        """Returns a stored case's exit code, output and errors. Patch nothing before this.
-
-        A guessed mapping is accepted, unless the case says ``accept = false``.
-        """
+        """Returns a stored case's exit code, output and errors. Patch nothing before this."""
 
         def run() -> tuple[int, str, str]:
-            with accepting(case.get("accept", True)):
+            with accepting(case["accept"]):
                 done = run_here(["analyze", *case["run"], *options], case["folder"])
             return done.returncode, done.stdout, done.stderr
 
-        return tuple(self.once((case["folder"], case["run"], case.get("accept"), options), run))
+        return tuple(self.once((case["folder"], case["run"], case["accept"], options), run))
 
     def result(self, case: dict[str, Any]) -> tuple[int, dict[str, Any]]:
         """Returns a stored case's exit code and its JSON result, which is empty after an error."""

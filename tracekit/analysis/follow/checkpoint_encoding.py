@@ -47,7 +47,7 @@ ROW_FIELDS = (
 ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     SentIds: ("ranges", "remembered"),
     CheckResult: ("later_than", "next_lines"),
-    Account: ("templates", "run_bounds", "is_converted"),
+    Account: ("templates", "run_bounds", "is_converted", "proposal"),
     Shape: ("likeness", "breaks_at", "quote"),
     TemplateUse: ("tails", "basis"),
     Run: ("spelling_matters",),

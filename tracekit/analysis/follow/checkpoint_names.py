@@ -27,6 +27,7 @@ from tracekit.history.models.choice import Chosen
 from tracekit.results import Cause, CheckResult, Edge, Verdict, Violation, WitnessEvent
 from tracekit.trace.provenance.accounts import Account, Shape, TemplateUse
 from tracekit.trace.provenance.guesses import Alternative
+from tracekit.trace.provenance.proposals import Proposal, RowKind
 from tracekit.trace.run import Run
 from tracekit.trace.trace import SetAside, SetAsides
 
@@ -48,6 +49,8 @@ CLASSES: Mapping[str, type[Any]] = {
     "past": Past,
     "piece": ChunkSummary,
     "progress": CheckerState,
+    "proposal": Proposal,
+    "row-kind": RowKind,
     "run": Run,
     "sent-ids": SentIds,
     "set-aside": SetAside,
