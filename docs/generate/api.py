@@ -28,7 +28,7 @@ LEFT_OUT = (
 """The public names that another page, an example or another entry covers."""
 
 MEMBERS = {
-    "analyze": "source model checks everything monitors format lines skew budget listed progress max_memory settings",
+    "analyze": "source model checks everything monitors format accept lines skew budget listed progress max_memory settings",
     "simulate": "protocol faults runs output settings",
     "Check": "name run applies columns measured",
     "CheckResult": (
@@ -50,7 +50,7 @@ MEMBERS = {
     ),
     "Recording": "settings inherited require wrap operation process trace check",
     "Result": (
-        "verdict exit_code violations to_json raise_for_violation to_pandas events witness state "
+        "verdict exit_code violations proposal to_json raise_for_violation to_pandas events witness state "
         "snapshot linearization plot to_networkx charts write_html"
     ),
     "Run": "",

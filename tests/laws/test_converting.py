@@ -5,13 +5,10 @@ import shutil
 import pytest
 
 from tests.inputs.read.descriptions.support import HOLDS, UNKNOWN, VIOLATED, command, write
-from tests.laws.command import run
+from tests.laws.command import run, split_arguments
 from tests.support.case_manifests import CASES
 
 FORMATS = ("parquet", "jsonl", "csv")
-READING = ("--line", "--from", "--order", "--repeats")
-ABOUT_FILES = ("--join", "--separate", "--separate-tests", "--follow", "--horizon", "--baseline")
-FLAGS = ("--join", "--separate", "--separate-tests", "--follow", "--complete", "--all")
 DECIDED = ("holds", "violated")
 BY_NAME = {case["name"]: case for case in CASES}
 NEEDING_METADATA = [
@@ -25,23 +22,6 @@ NEEDING_METADATA = [
     "maelstrom-wants-every-call-answered-checked",
     "marker-never-arrives-checked",
 ]
-
-
-def split_arguments(arguments):
-    """Returns those for `convert`, and those that choose the checks."""
-    reading = []
-    checking = ["--no-config"]  # Settings and baselines go by the names of files.
-    words = iter(arguments)
-    for word in words:
-        if not word.startswith("--"):
-            reading.append(word)
-            continue
-        option = [word] if word in FLAGS else [word, next(words)]
-        if word in READING:
-            reading += option
-        elif word not in ABOUT_FILES:
-            checking += option
-    return reading, checking
 
 
 def verdicts_of(result):

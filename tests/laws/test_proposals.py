@@ -13,7 +13,7 @@ from xml.etree import ElementTree
 import pytest
 
 import tracekit
-from tests.laws.test_converting import split_arguments
+from tests.laws.command import split_arguments
 from tests.support.case_manifests import CASES
 from tests.support.commands import run_here
 

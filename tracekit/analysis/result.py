@@ -162,7 +162,7 @@ class RunResult:
 
     @property
     def proposal(self) -> Proposal | None:
-        """The first of `proposals`, which is usually the only one. None if nothing was guessed."""
+        """The guessed mapping, for ``format=``, or None. Of several `proposals`, it is the first."""
         return next(iter(self.proposals), None)
 
     @property

@@ -118,7 +118,7 @@ def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result:
     per: where the id of each order or job is, like ``--per``: ``"order_id"``, ``"queued {id} as"``.
     rules, rule: what each id must obey, like ``--rule``: ``"charged at most once"``.
     format: a format's name, a mapping's path or ``"reader.py:events"``, like ``--from``. Default:
-        detected. It also takes `Result.proposal` or `Result.proposals`.
+        detected. It also takes a result's `proposal`.
     accept: let a guessed mapping decide, like ``--accept``, but without saving it.
     lines: what the lines of a log mean, like ``--line``:
         ``"{process} leads term {term} => leader"``, a list of such strings, or a dictionary from

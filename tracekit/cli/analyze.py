@@ -94,7 +94,6 @@ BRIEF = Brief(
         **BRIEF_READING,
         "--report": "Also write an interactive HTML report.",
         "--format": "Choose the output format, such as json or junit.",
-        "--follow": "Check logs as they grow.",
         "--verbose": "Show every check, measurement and assumption.",
     },
     examples=(

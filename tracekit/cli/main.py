@@ -28,6 +28,7 @@ EXIT_USAGE = 2
 EXIT_INTERNAL = 101
 EXIT_BROKEN_PIPE = 141
 HELPERS = {
+    "accepting",
     "checking",
     "completion",
     "delivery",
