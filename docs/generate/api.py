@@ -28,7 +28,10 @@ LEFT_OUT = (
 """The public names that another page, an example or another entry covers."""
 
 MEMBERS = {
-    "analyze": "source model checks everything monitors format accept lines skew budget listed progress max_memory settings",
+    "analyze": (
+        "source model checks everything monitors format accept lines skew budget listed progress "
+        "max_memory settings"
+    ),
     "simulate": "protocol faults runs output settings",
     "Check": "name run applies columns measured",
     "CheckResult": (

@@ -7,6 +7,7 @@ its folder, through every interface.
 import json
 import shutil
 from contextlib import suppress
+from itertools import pairwise
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -26,7 +27,7 @@ def may_be_guessed(case):
     """Leaves out most of the cases that are read in a way that the user has chosen."""
     words = case["run"]
     is_chosen = any(word.endswith((".toml", ".edn")) for word in words) or "--per" in words
-    lines = [line for option, line in zip(words, words[1:], strict=False) if option == "--line"]
+    lines = [line for option, line in pairwise(words) if option == "--line"]
     return not is_chosen and all(line.startswith("*") or "=> ignore" in line for line in lines)
 
 
