@@ -195,16 +195,29 @@ def test_an_open_question_blocks_the_verdict_until_its_line_is_deleted(log):
     assert judge(log, mapping) == 1
 
 
-def is_guessed(case):
-    return not {"--line", "--from", "--per", "--rule"}.intersection(case["run"]) or (
-        "infer" in case["run"]
-    )
+HARD_TO_SAVE = (
+    "commit-after-a-failed-prepare",
+    "control-no-header",
+    "draft-takes-all-forks-for-one",
+    "folder-of-tables",
+    "journal-newest-first",
+    "one-step-in-two-lines",
+    "recorded-message-is-no-state",
+    "second-start-is-a-restart",
+    "server-logs-hide-stale-read",
+    "servers-log-the-same-requests",
+    "textbook-pkv-ok",
+    "textbook-prepl-ok",
+    "two-tests-in-one-output",
+)
+"""Cases with doubts, wrappers or several kinds of logs. The law on proposals tries every case."""
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.timeout(60)
-@pytest.mark.parametrize("case", list(filter(is_guessed, CASES)), ids=lambda case: case["name"])
-def test_a_saved_proposal_gives_the_verdicts_of_the_guess(case, tmp_path, monkeypatch):
+@pytest.mark.parametrize("name", HARD_TO_SAVE)
+def test_a_saved_proposal_gives_the_verdicts_of_the_guess(name, tmp_path, monkeypatch):
+    [case] = (case for case in CASES if case["name"] == name)
     readings = {}
     read_logs = runs._read_logs
 
@@ -228,18 +241,11 @@ def test_a_saved_proposal_gives_the_verdicts_of_the_guess(case, tmp_path, monkey
     with monkeypatch.context() as patch:
         patch.setattr(runs, "_read_logs", spy)
         guessed = list_verdicts(*case["run"])
-    if not readings:
-        return
+    assert readings
     monkeypatch.chdir(case["folder"])
     options = [word for word in case["run"] if word not in ("--from", "infer", "--accept")]
     for proposal, (files, config) in readings.items():
         assert proposal.kinds
         (tmp_path / proposal.name).write_text(choose_text(proposal, files, config), "utf-8")
         options += ["--from", str(tmp_path / proposal.name)]
-        print(
-            "SAVED",
-            case["name"],
-            "[text]" in proposal.text,
-            "\n[lines]" in (tmp_path / proposal.name).read_text(),
-        )
     assert list_verdicts(*options) == guessed

@@ -1,11 +1,9 @@
 """Chooses the text that ``--accept`` saves and ``convert --infer`` prints."""
 
-import tempfile
 import tomllib
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from pathlib import Path
 
 from tracekit.analysis.analyst import Analyst
 from tracekit.analysis.batch import Batch
@@ -88,13 +86,9 @@ def choose_text(proposal: Proposal, files: Files, config: Config) -> str:
 
 def _read_alike(proposal: Proposal, files: Files, config: Config) -> bool:
     """Whether a proposal's lines keep the events, the doubts and the verdicts of each run."""
-    with (
-        suppress(TracekitError, OSError),
-        tempfile.TemporaryDirectory(prefix="tracekit-") as folder,
-    ):
-        path = Path(folder, proposal.name)
-        path.write_text(proposal.as_lines, encoding="utf-8")
-        with_lines = replace(config, given={**config.given, "from_": (ByMapping(str(path)),)})
+    choice = ByMapping(proposal.name, text=proposal.as_lines)
+    with_lines = replace(config, given={**config.given, "from_": (choice,)})
+    with suppress(TracekitError, OSError):
         guessed = read_runs(files, config)
         saved = read_runs(files, with_lines)
         if list(guessed.runs.values()) != list(saved.runs.values()) or not saved.runs:

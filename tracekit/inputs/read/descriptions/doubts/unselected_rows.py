@@ -8,7 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, concat, unique
 from tracekit.base.spelling import letters_of
-from tracekit.english.outcomes import read_outcome
+from tracekit.english.outcomes import Meaning, find_meaning
 from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
 from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
@@ -80,7 +80,8 @@ def find_new_outcomes(some: Matches, records: RecordTable, description: Descript
     known = [
         word
         for word in filter(None, words.labels)
-        if read_outcome(word) or any(matches_stated(word, pattern) for pattern in stated)
+        if find_meaning(word) is not Meaning.PRESUMED_OK
+        or any(matches_stated(word, pattern) for pattern in stated)
     ]
     return ~words.among(known)
 
