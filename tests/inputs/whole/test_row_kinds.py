@@ -108,10 +108,14 @@ def test_mappings_get_distinct_names(tmp_path):
 
 
 def test_a_large_log_is_counted_at_its_start(log, monkeypatch):
+    log.write_text(HEADER + CALLS + "c1,DEL,x,,200,400,410\n")
     bare = Proposal(name="calls.toml", text=proposal_of(log).text)
     monkeypatch.setattr(sample, "MAX_BYTES", len(HEADER + CALLS) - 2)
     proposal = propose(bare, [log])
-    assert proposal.remarks == ("The counts cover only the first 3 rows.",)
+    assert proposal.remarks == (
+        "The counts cover only the first 3 rows.",
+        "Also guessed, from later rows: DEL => delete.",
+    )
     assert not proposal.as_lines and proposal.text == bare.text
 
 

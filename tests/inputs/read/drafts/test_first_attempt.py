@@ -151,7 +151,9 @@ def test_logs_of_the_same_hour_are_one_run(day: str, expected: str) -> None:
 
 @pytest.mark.slow
 def test_a_draft_of_standard_input() -> None:
-    assert "16 of 16 lines" in run("convert - --infer", "\n".join(history("tenants", stale=False)))
+    assert "8 × c2 read 2000 from y:flag" in run(
+        "convert - --infer", "\n".join(history("tenants", stale=False))
+    )
 
 
 def test_maps_without_a_process_are_reported() -> None:

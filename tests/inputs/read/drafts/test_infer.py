@@ -596,14 +596,12 @@ def test_an_unknown_file_gets_a_suggested_next_step(tmp_path: Path) -> None:
     assert "api.log as guessed: all 4 lines" in named and "--infer > api.toml" in named
 
 
-def test_the_draft_shows_events_and_what_it_does_not_understand(tmp_path: Path) -> None:
+def test_the_draft_counts_its_lines_but_quotes_no_example(tmp_path: Path) -> None:
     (tmp_path / "n1.log").write_text(
         "n1 follower in 1\nn1 leader in 2\n" * 3 + "??? leader in 3\nn1 has a full disk\n"
     )
     text = draft([tmp_path / "n1.log"]).text
-    assert (
-        "Understood 6 of 8 lines" in text and "n1.log:1  n1:0" in text and "??? leader in 3" in text
-    )
+    assert "Understood 6 of 8 lines" in text and "n1.log:" not in text
     assert '# "has a full disk" = ""' in text
 
 

@@ -30,6 +30,7 @@ from tracekit.trace.provenance.proposals import IGNORED, OPEN, RowKind
 from tracekit.trace.schema import Kind
 
 FIRST_WORDS = 3
+BEFORE_SECRET = r"(?i:password|passphrase|secret|token|key|bearer)\w*"
 MAX_STATUSES = 8
 """A column with more words for the rows of one kind holds messages, which are not shown."""
 
@@ -187,6 +188,7 @@ def first_words(line: str) -> str:
     """Returns a template for the start of a line, without any value. The rest may be secret."""
     masked = re.sub(r"[^\s=]*[\d@/][^\s=]*", "{}", message_of(line[:200]))
     start = re.split(r"""[=,;"|\t]|(?<!\w)'|(?<=\w):|\{(?!\})""", masked)[0]
+    start = re.sub(rf"({BEFORE_SECRET}).*", r"\1", start)
     words = re.match(rf"(?:(?:\{{\}}\s*)*\S+\s*){{,{FIRST_WORDS}}}", start)
     return f"{words[0].strip()} ..." if words and re.search(r"\w", words[0]) else "..."
 

@@ -13,6 +13,7 @@ from tracekit.inputs.read.drafts.infer import Draft
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.read.drafts.translation import spell_settings
 from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.rows.table import FILE, PATH
 from tracekit.inputs.whole.row_kinds.grouping import (
     Entry,
@@ -188,6 +189,20 @@ def _list_remarks(sample: Sample, text: str) -> Iterator[str]:
         yield f"Not used, although the values vary: {listed(unused)}."
     if not sample.is_whole:
         yield f"The counts cover only the first {count(len(sample.table), 'row')}."
+        if later := list(dict.fromkeys(_list_unseen(sample))):
+            yield f"Also guessed, from later rows: {'; '.join(later)}."
+
+
+def _list_unseen(sample: Sample) -> Iterator[str]:
+    """Yields the meanings that a draft gives to messages and labels which the sample lacks."""
+    for column, templates in sample.mapping.layout.templates.items():
+        messages = sample.table.column(column).texts()
+        unseen = (one for one in templates if not one.expression.found_in(messages).any())
+        yield from (f"{one.text} => {one.meaning}" for one in unseen if one.meaning)
+    for source in sample.mapping.sources:
+        if source.target == "f" and source.values and source.columns != (MEANING,):
+            seen = sample.table.column(source.columns[0]).labels
+            yield from (f"{word} => {f}" for word, f in source.values.items() if word not in seen)
 
 
 def _find_questions(

@@ -27,6 +27,8 @@ from tracekit.vocabulary import summarize
 from tracekit.vocabulary.history import describe_step, meaning_of
 
 MAX_BYTES = 1 << 20
+MAX_TEXT_BYTES = 1 << 18
+"""Sentences take longer to sort than cells."""
 MAX_LOGS = 64
 ENDINGS = {Kind.FAIL: "; it failed", Kind.INFO: "; the outcome is unknown"}
 
@@ -66,7 +68,8 @@ class Sample:
 
     def _read_start(self, log: Path, logs: int) -> bytes:
         """Returns a log's first rows. Those of a JSON document get a line each."""
-        text, is_all = read_start(log, MAX_BYTES // logs, finish_line=True)
+        size = MAX_TEXT_BYTES if self.mapping.layout.kind == "text" else MAX_BYTES
+        text, is_all = read_start(log, size // logs, finish_line=True)
         origin = log.origin if isinstance(log, MemoryPath) else None
         may_be_first_rows = origin and origin.unit == "row" and text.count(b"\n") >= SAMPLE
         self.is_whole &= is_all and not may_be_first_rows
