@@ -114,7 +114,7 @@ def test_a_large_log_is_counted_at_its_start(log, monkeypatch):
     proposal = propose(bare, [log])
     assert proposal.remarks == (
         "The counts cover only the first 3 rows.",
-        "Also guessed, from later rows: DEL => delete.",
+        "Also guessed, from later rows: DEL => write.",
     )
     assert not proposal.as_lines and proposal.text == bare.text
 

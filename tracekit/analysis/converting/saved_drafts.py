@@ -123,7 +123,7 @@ def _keeps_doubts(guessed: Trace, saved: Trace) -> bool:
 
 def _verdicts(runs: Origins, config: Config) -> list[dict[str, Verdict]]:
     """Returns the verdicts of each run's required checks, and any violation of another check."""
-    verdicts = []
+    verdicts: list[dict[str, Verdict]] = []
     with Analyst() as analyst:
         for _, result in Batch(analyst, config).check(runs):
             if isinstance(result, TracekitError):

@@ -90,7 +90,7 @@ REASONS: Mapping[Skipped, tuple[str, ...]] = {
         "the line nearly matches a template",
         "templates match two parts of the line",
         "a template matches a second part of the record, which was not read",
-        "no entry of [lines] describes this kind of row, or its outcome",
+        "no entry of the mapping describes this kind of row, or its outcome",
         "a Raft line that was not understood",
         "a line about leadership that is damaged or has an unknown form",
         "a part of the request at this byte has an unknown type",

@@ -67,10 +67,11 @@ def is_prose(mapping: MappingFile) -> bool:
 
 def group_sentences(sample: Sample, *, mark_time: bool) -> list[Entry]:
     """Returns an entry for each template of a draft that makes events."""
-    lines = defaultdict(list)
+    lines: dict[tuple[str, str], list[int]] = defaultdict(list)
     for line, rows in translate_templates(sample.mapping, sample.table, mark_time=mark_time):
-        lines[line] += sample.table.lines[rows].tolist()
-    entries = (Entry(*line.rsplit(" => ", 1), np.array(own)) for line, own in lines.items())
+        template, _, meaning = line.rpartition(" => ")
+        lines[template, meaning] += sample.table.lines[rows].tolist()
+    entries = (Entry(template, verb, np.array(own)) for (template, verb), own in lines.items())
     return [one for one in entries if one.is_read and sample.has_content[one.lines].any()]
 
 

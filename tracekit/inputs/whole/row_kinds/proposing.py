@@ -138,7 +138,7 @@ def _summarize(sample: Sample) -> str:
     mapping = sample.mapping
     domains = {name for one in mapping.sources for name in (one.target, one.target.split(".")[0])}
     subjects = list(dict.fromkeys(SUBJECTS[domain] for domain in SUBJECTS if domain in domains))
-    functions = (column for trace in sample.traces.values() if (column := trace.get("f")))
+    functions = filter(None, (trace.get("f") for trace in sample.traces.values()))
     if any(
         {"read", "write"}.intersection(one.to_arrow().unique().to_pylist()) for one in functions
     ):
