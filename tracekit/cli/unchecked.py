@@ -13,20 +13,24 @@ from tracekit.analysis.summary.layout import SCREEN, lay_out
 from tracekit.analysis.summary.model import LogSummary
 from tracekit.analysis.summary.unread import summarize_files
 from tracekit.base import shell
-from tracekit.base.words import clean, count, shorten
+from tracekit.base.words import clean, count, listed, shorten
 from tracekit.cli.delivery import Delivery, Report, warn
 from tracekit.cli.text import style, width
 from tracekit.errors import ErrorKind, ErrorTrait, TracekitError
 from tracekit.inputs.lines.files import choose_logs, looks_like_log
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.suggestions import LogShapes
+from tracekit.inputs.recognize.unread.proposing import NO_EVENTS, how_to_fill, propose_for_texts
+from tracekit.inputs.recognize.unread.texts import TextSample
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.finding import verdict_block
 from tracekit.report.terminal import NO_VERDICT
 from tracekit.results import Verdict
+from tracekit.trace.provenance.proposals import Proposal
 
 MAX_NAMES = 56
 SAMPLE = 5
+MIN_SHARE = 0.25
+"""A guess that reads less of a log has probably met a few of its words by chance."""
 MIN_ROOM = 16
 """The lines that a summary keeps beside a long table."""
 FRAME = 4
@@ -52,6 +56,8 @@ class UncheckedLogs:
         own = {*errors, *(path for run in runs for path in run.files)}
         self.paths = [file for path, file in files.items() if path in own]
         self._known = [run.result.log_summary for run in runs] + ([unread] if errors else [])
+        for error in errors.values() if runs else ():
+            error.proposal = None  # Only what is shown may be saved, and that is `proposals`.
 
     @cached_property
     def summary(self) -> LogSummary:
@@ -60,21 +66,52 @@ class UncheckedLogs:
         return summarize_files(self.paths) if others or first is None else first
 
     @cached_property
+    def _texts(self) -> TextSample:
+        return TextSample(choose_logs(self.paths))
+
+    @cached_property
+    def _guesses(self) -> list[Proposal]:
+        """The guesses for the first run that seems to be about what was guessed."""
+        for run in filter(_has_plausible_guess, self.runs):
+            proposals = (account.proposal for account in run.result.trace.accounts)
+            by_text: dict[str, Proposal] = {}
+            for proposal in filter(None, proposals):
+                by_text.setdefault(proposal.text, proposal)
+            return list(by_text.values())
+        return []
+
+    @cached_property
+    def proposals(self) -> list[Proposal]:
+        """The mappings that the advice shows: a plausible guess, or else one to be filled in."""
+        if not self.runs:
+            return [error.proposal for error in self.errors.values() if error.proposal]
+        return self._guesses or list(filter(None, [propose_for_texts(self._texts)]))
+
+    @cached_property
     def advice(self) -> str:
         """How to get a verdict."""
-        shapes = LogShapes(choose_logs(self.paths), for_options=True)
         unknown = (one for one in self.errors.values() if one.kind is ErrorKind.UNKNOWN_FORMAT)
         advised = next((error for error in unknown if error.help), None)
         advice = ""
-        if self.runs and shapes.shapes:
-            advice = shapes.as_options()
-        elif not self.runs and advised and advised.help:
+        if self.runs:
+            advice = self._lay_out_proposals()
+        elif advised and advised.help:
             advice = advised.help
             if ErrorTrait.SUGGESTS_PER in advised.traits:
                 return advice
-        per = suggest_per(shapes.first_lines(SAMPLED_LINES))
+        per = suggest_per(self._texts.first_lines(SAMPLED_LINES))
         by_id = per and f"To follow each id through the logs: {shell.quoted('--per', per)}"
         return "\n".join(filter(None, [by_id, advice]))
+
+    def _lay_out_proposals(self) -> str:
+        if not self.proposals:
+            return NO_EVENTS
+        lines = [line for proposal in self.proposals for line in proposal.lay_out(width())]
+        if not self._guesses:
+            return "\n".join([*lines, how_to_fill(self.proposals[0])])
+        names = clean(listed([guess.name for guess in self._guesses]))
+        step = f"Add --accept to save this guess as {names}, then edit it (tracekit explain lines)."
+        return "\n".join([*lines, step])
 
     def show(self, delivery: Delivery) -> None:
         """Prints the summary and the advice, to standard error if a file was unreadable."""
@@ -125,12 +162,20 @@ class UncheckedLogs:
         write_logs_page(self.summary, choose_logs(self.paths), self.advice, *report)
 
 
+def _has_plausible_guess(run: CheckedRun) -> bool:
+    """Whether a guess suspects a violation, or gave a meaning to a fair share of the lines."""
+    if any(check.suspected for check in run.result.checks):
+        return True
+    accounts = run.result.trace.accounts
+    return sum(one.used for one in accounts) >= MIN_SHARE * sum(one.total for one in accounts)
+
+
 def are_logs(paths: Sequence[Path]) -> bool:
     """Whether some files have timestamps or sentences, and are not tables."""
     logs = [log for log in choose_logs(paths)[:SAMPLE] if head_of(log).strip()]
     if any(log.suffix.lower() in (".csv", ".tsv") for log in logs):
         return False
-    return any(map(looks_like_log, logs)) or LogShapes(logs).is_prose
+    return any(map(looks_like_log, logs)) or TextSample(logs).is_prose
 
 
 def name_files(files: Sequence[str]) -> str:

@@ -75,3 +75,30 @@ NAMED_LOCK = r"\b(?:lock|lease|mutex) ([a-z][\w-]*)"
 PLAIN_VALUE_LABELS = "value|val|new_?value"
 CLOCK_SUFFIX = "(?:[ _]?(?:clock|time|timestamp))?"
 FIELD_SUFFIX = "(?:_?(?:id|name|no|num|number|value))?$"
+
+FIELD_COLUMNS = {
+    "process": "process processid node nodeid client clientid worker workerid thread server replica who",
+    "key": "key",
+    "value": "value val",
+    "old": "old oldvalue",
+    "outcome": "outcome status",
+    "term": "term",
+    "entry_term": "entryterm",
+    "index": "index logindex",
+    "command": "command cmd",
+    "candidate": "candidate votedfor",
+    "lock": "lock",
+    "txn": "txn txnid txid",
+    "snapshot": "snapshotid",
+    "peer": "peer",
+    "message": "messageid msgid",
+    "lamport": "lamport lamportclock logicalclock",
+    "vclock": "vclock vc vectorclock",
+    "start": "start starttime startedat",
+    "time": "end endtime endedat",
+    "took": "took duration elapsed latency",
+}
+"""By the field of a verb, the names that leave no doubt that a column gives it."""
+SECRET_LABEL = re.compile(
+    r"(?i)(?:passw(?:or)?d|secret|api.?key|(?:access|auth).?token|auth(?:orization)?)[\"']? ?[=:]"
+)

@@ -18,7 +18,7 @@ from tracekit.inputs.read.drafts.infer import Draft
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.recognize.choice import INFER, ByMapping, Choice
-from tracekit.inputs.recognize.suggestions import LogShapes
+from tracekit.inputs.recognize.unread.proposing import propose_unread
 from tracekit.inputs.whole.guessed_lines import have_same_events, read_if_small
 from tracekit.inputs.whole.many_files import draft_for
 from tracekit.inputs.whole.runs import read_runs
@@ -67,8 +67,8 @@ def write_mapping(files: Files, corrections: Sequence[str] = ()) -> tuple[str, s
 
 
 def _list_shapes(files: Files) -> str:
-    log_shapes = LogShapes(list(files.paths.values()))
-    return log_shapes.as_table() if log_shapes.shapes else ""
+    proposal = propose_unread(list(files.paths.values()))
+    return proposal.text if proposal else ""
 
 
 def _say_in_lines(draft: Draft, files: Files) -> str | None:

@@ -52,10 +52,10 @@ def is_table(file: Path) -> bool:
     """Whether a file is named like a table, and begins with rows of cells and not of sentences."""
     if TABLE_SUFFIXES.isdisjoint(map(str.lower, file.suffixes)):
         return False
-    from tracekit.inputs.recognize.tables.overview import survey_tables
+    from tracekit.inputs.recognize.unread.tables import sample_tables
 
-    overview = survey_tables([file], max_bytes=1 << 20)
-    return overview is not None and overview.counts.total() > 1
+    sample = sample_tables([file], max_bytes=1 << 20)
+    return sample is not None and sample.rows > 1
 
 
 def unknown_sources(unwrapped: Unwrapped) -> list[Path]:

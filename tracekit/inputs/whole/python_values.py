@@ -36,6 +36,11 @@ from tracekit.trace.tables.arrow_types import as_column, schema_spelling, withou
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, find_field
 
+FILL_IN_PYTHON = (
+    "Replace each VERB, and pass the lines that matter as lines=[...] (tracekit explain lines).\n"
+    "error.proposal.text has them all as a mapping file."
+)
+
 
 class DataFrameLike(Protocol):
     """A table of pandas, Arrow, or another library that has Arrow's interface for streams."""
@@ -244,16 +249,16 @@ def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) 
     )
     if logs:
         return next(iter(logs))
-    from tracekit.inputs.recognize.suggestions import suggest_columns
-    from tracekit.inputs.recognize.tables.advice import advise
-    from tracekit.inputs.recognize.tables.overview import survey_tables
+    from tracekit.inputs.recognize.unread.proposing import HELP_WIDTH, propose_unread
+    from tracekit.inputs.recognize.unread.tables import suggest_columns
 
     if choices:
         raise suggest_columns(errors["table"], [file])
-    if overview := survey_tables([file]):
-        advice = f"{advise(overview)}\nIn Python, pass these as lines=[...]."
-        summary = "the table has neither events nor operations"
-        raise TracekitError("TK320", summary, found=overview.summary, help=advice)
+    if proposal := propose_unread([file]):
+        error = TracekitError("TK320", "the table has neither events nor operations")
+        error.help = "\n".join([*proposal.lay_out(HELP_WIDTH), FILL_IN_PYTHON])
+        error.proposal = proposal
+        raise error
     raise TracekitError(
         "TK320",
         "the table has neither events nor operations",

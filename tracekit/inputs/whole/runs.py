@@ -132,7 +132,7 @@ def read_runs(
             }
 
     inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
-    _suggest_lines(inputs.errors, files)
+    _propose_mapping(inputs.errors, files)
     failed_first = sorted(inputs.runs.items(), key=lambda entry: not _has_failed(entry[0]))
     inputs.runs = {_with_files(run, own, inputs.skipped, files): own for run, own in failed_first}
     return inputs
@@ -340,7 +340,7 @@ def _describe_lines(choices: Sequence[Choice], files: Iterable[Path]) -> bool:
     try:
         return any(map(has_lines, choices))
     except TracekitError as error:
-        from tracekit.inputs.recognize.suggestions import suggest_columns
+        from tracekit.inputs.recognize.unread.tables import suggest_columns
 
         raise suggest_columns(error, map(as_file, files)) from None
 
@@ -533,14 +533,14 @@ def join_aligned(logs: list[Trace], *, is_asked: bool = False, by_time: bool = F
     return join(align(logs))
 
 
-def _suggest_lines(errors: Mapping[str, TracekitError], files: Files) -> None:
-    """Shows how to read the files of unknown formats. Skipped files do not pay for this."""
+def _propose_mapping(errors: Mapping[str, TracekitError], files: Files) -> None:
+    """Begins a mapping for the files of unknown formats. Skipped files do not pay for this."""
     unknown = {
         path: error for path, error in errors.items() if error.kind is ErrorKind.UNKNOWN_FORMAT
     }
     if unknown:
-        from tracekit.inputs.recognize.suggestions import suggest_lines
+        from tracekit.inputs.recognize.unread.proposing import add_proposal
 
         own = {path: as_file(file) for path, file in files.paths.items() if path in unknown}
         undrafted = {path for path in own.keys() - files.named if not is_table(own[path])}
-        suggest_lines(unknown, own, undrafted)
+        add_proposal(unknown, own, undrafted)

@@ -1,1 +1,0 @@
-"""Helps with a table that was not understood: an `overview` of its rows, and `advice` on options."""

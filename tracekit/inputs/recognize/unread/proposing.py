@@ -1,0 +1,132 @@
+"""Proposes a mapping with every kind of row or line in some logs, and `VERB` for each meaning.
+
+Verbs are never guessed here, and neither is `ignore`: once saved, a wrong one would be trusted.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from pathlib import Path
+
+from tracekit.base.words import clean, count, listed
+from tracekit.errors import ErrorTrait, TracekitError
+from tracekit.inputs.read.drafts.log_columns import inline
+from tracekit.inputs.recognize.unread.tables import TableSample, sample_tables
+from tracekit.inputs.recognize.unread.texts import TextSample
+from tracekit.trace.provenance.proposals import OPEN, Proposal, name_mapping
+
+HELP_WIDTH = 91
+"""An error's labels take the rest of a line."""
+SHOWN_FILES = 3
+ASK_FOR_DRAFT = "to let tracekit guess, name each log explicitly, or add --from infer"
+NO_EVENTS = (
+    "No line says what a process did. If this is not the servers' own log, pass that instead.\n"
+    "Otherwise log each step with its process, as in: n1 leads term 4 (tracekit explain lines)"
+)
+FILL_TEXT = """\
+# In each entry that matters, replace VERB with what happened and name the values, as in
+#   "{process} leads term {term}" = "leader"
+"""
+FILL_TABLE = """\
+# In each entry that matters, replace VERB with what happened and add its fields, as in
+#   "event=stored" = "write key={item} value={price}"
+"""
+FILL_REST = """\
+# Leave or delete the rest, or write "ignore" to declare it harmless. The first match wins.
+# Then pass this file with --from. `tracekit explain lines` lists the verbs and their fields.
+"""
+
+
+def propose_unread(files: Sequence[Path]) -> Proposal | None:
+    """Returns a mapping to be filled in, unless nothing in the files looks like an event."""
+    if tables := sample_tables(files):
+        return _propose_for_tables(tables, files)
+    return propose_for_texts(TextSample(files))
+
+
+def propose_for_texts(texts: TextSample) -> Proposal | None:
+    """Does what `propose_unread` does for text logs that have been sampled."""
+    if not texts.entries:
+        return None
+    # A template also matches the lines of a longer one that contains it, so that goes first.
+    whole = [entry for entry in texts.entries if entry.example]
+    whole = sorted(whole, key=lambda entry: sum(entry.template in one.template for one in whole))
+    lines = []
+    for entry in whole:
+        lines += ["", f"# {entry.kind.count:,} × {clean(entry.example)}"]
+        lines.append(f"{inline(entry.template)} = {inline(OPEN)}")
+    if rest := [entry for entry in texts.entries if not entry.example]:
+        lines += ["", "# Only the first words of these are saved, since lines may hold secrets."]
+        lines += [_write_entry(entry.template, entry.kind.count) for entry in rest]
+    return Proposal(
+        name=_name(texts.logs),
+        text="\n".join([FILL_TEXT + FILL_REST, "[lines]", *lines, ""]),
+        summary=f"{count(len(texts.entries), 'kind')} of line in {texts.size}",
+        kinds=tuple(entry.kind for entry in texts.entries),
+        remarks=texts.remarks,
+    )
+
+
+def _propose_for_tables(tables: TableSample, files: Sequence[Path]) -> Proposal:
+    kinds = tables.list_kinds()
+    lines = [f"# {clean(remark)}" for remark in tables.remarks]
+    if tables.shared:
+        lines.append(f'"*" = {inline(tables.shared)}')
+    lines += [_write_entry(kind.rows, kind.count) for kind in kinds]
+    return Proposal(
+        name=_name(files),
+        text="\n".join([FILL_TABLE + FILL_REST, "[lines]", *lines, ""]),
+        summary=f"{count(len(kinds), 'kind')} of row in {tables.size}",
+        shared=tables.shared,
+        kinds=kinds,
+        remarks=(*tables.remarks, *filter(None, [tables.suggest_per()])),
+    )
+
+
+def _write_entry(template: str, matches: int) -> str:
+    return f"{inline(template)} = {inline(OPEN)}    # {matches:,} ×"
+
+
+def _name(files: Sequence[Path]) -> str:
+    return name_mapping(files[0] if len(files) == 1 else files[0].parent)
+
+
+def how_to_fill(proposal: Proposal) -> str:
+    """Returns the sentence below the screen of a mapping that has to be filled in."""
+    name = clean(proposal.name)
+    return f"Add --accept to save this as {name}, then replace each VERB (tracekit explain lines)."
+
+
+def add_proposal(
+    errors: Mapping[str, TracekitError], files: Mapping[str, Path], undrafted: Collection[str]
+) -> None:
+    """Gives one proposal to the first of some errors about unknown files. The others lose their help.
+
+    undrafted: the files in folders, which are not drafted unasked.
+    """
+    for path in undrafted:
+        errors[path].help = ASK_FOR_DRAFT
+    paths = [path for path in errors if path in files]
+    if tables := sample_tables([files[path] for path in paths]):
+        proposal: Proposal | None = _propose_for_tables(tables, [files[path] for path in paths])
+        errors[paths[0]].traits.add(ErrorTrait.SHOWS_TABLE)
+        if tables.suggest_per():
+            errors[paths[0]].traits.add(ErrorTrait.SUGGESTS_PER)
+        for path, error in errors.items():
+            if path not in undrafted or error.code == "TK103":  # A draft may yet read the others.
+                error.summary = "the table needs a mapping"
+    else:
+        paths = [path for path in paths if errors[path].code != "TK103"]
+        texts = TextSample([files[path] for path in paths])
+        if not texts.shapes:
+            return
+        proposal = propose_for_texts(texts)
+
+    first, *others = (errors[path] for path in paths)
+    for error in others:
+        error.help = None
+    if len(paths) > SHOWN_FILES + 1:
+        paths[SHOWN_FILES:] = [f"{len(paths) - SHOWN_FILES:,} more"]
+    first.at = clean(listed(paths))
+    first.found = first.want = None
+    first.proposal = proposal
+    lines = [*proposal.lay_out(HELP_WIDTH), how_to_fill(proposal)] if proposal else [NO_EVENTS]
+    first.help = "\n".join([ASK_FOR_DRAFT, *lines] if undrafted else lines)
