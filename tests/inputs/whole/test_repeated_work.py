@@ -64,6 +64,6 @@ def test_another_reading_is_relocated_for_thousands_of_sources():
 def test_the_common_shapes_leave_out_the_names_that_cannot_be_merged(monkeypatch):
     monkeypatch.setattr(line_shapes, "MAX_SHAPES_TO_MERGE", 10)
     lines = [*(f"greeted {letter * 3} warmly" for letter in "ghijklmnopqrs"), *["gone home"] * 2]
-    shapes = line_shapes.find_shapes(lines, only_common=True)
+    shapes = line_shapes.find_shapes(lines)
     assert [shape.template for shape in shapes] == ["greeted {} warmly", "gone home"]
-    assert len(line_shapes.find_shapes(lines)) > len(shapes)
+    assert sum(len(shape.lines) for shape in shapes) < len(lines)

@@ -79,12 +79,10 @@ class LineShape:
         return _as_template(self.tokens)
 
 
-def find_shapes(lines: Iterable[str], *, only_common: bool = False) -> list[LineShape]:
+def find_shapes(lines: Iterable[str]) -> list[LineShape]:
     """Returns the shapes of the lines that have a word or a value, commonest first.
 
-    O(characters).
-
-    only_common: leave out the rarest messages if there are too many to merge their names.
+    O(characters). If there are too many messages to merge their names, the rarest are left out.
     """
     examples: dict[tuple[str, ...], str] = {}
     positions: dict[tuple[str, ...], list[int]] = defaultdict(list)
@@ -96,14 +94,13 @@ def find_shapes(lines: Iterable[str], *, only_common: bool = False) -> list[Line
 
     commonest_first = sorted(positions, key=lambda key: -len(positions[key]))
     shapes: dict[Tokens, LineShape] = {}
-    for key in commonest_first[: MAX_SHAPES_TO_MERGE if only_common else None]:
+    for key in commonest_first[:MAX_SHAPES_TO_MERGE]:
         tokens = _tokenize(examples[key])
         shapes.setdefault(tokens, LineShape(tokens)).lines += positions[key]
     for shape in shapes.values():
         shape.lines.sort()
     ranked = _rank(shape for shape in shapes.values() if re.search(r"\w|\{\}", shape.template))
-    merged = _merge_names(ranked[:MAX_SHAPES_TO_MERGE])
-    return _rank([*merged, *ranked[MAX_SHAPES_TO_MERGE:]])
+    return _rank(_merge_names(ranked))
 
 
 def template_of(line: str) -> str:

@@ -257,7 +257,6 @@ class MappingFile:
     tests: whether a test runner's headers separate the tests. subtests: whether weaker signs do
         too, on trial.
     lines: what the lines of the log mean. Such a mapping has no `events` and no `operation`.
-    doubted: the targets that have an `unsure` or `unread` line.
     label: the column that names the kinds of rows in a drafted table. Their events keep it.
     text: the TOML that it was parsed from.
     """
@@ -283,7 +282,6 @@ class MappingFile:
     tests: bool = field(default=False, kw_only=True)
     subtests: bool = field(default=False, kw_only=True)
     lines: tuple[Line, ...] = field(default=(), kw_only=True)
-    doubted: frozenset[str] = frozenset()
     label: str = ""
     suspicions: tuple[Suspicion, ...] = ()
     text: str = field(default="", compare=False, repr=False)

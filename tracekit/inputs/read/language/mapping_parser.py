@@ -171,7 +171,6 @@ def _parse_tables(file: MappingText, raw: dict[str, Any]) -> MappingFile:
     other_readings = list[OtherReading]()
     sorts = ("unsure", "unread")
     tables = [*event_tables, operation, described]
-    questions = [table.get(sort, {}) for table in tables for sort in sorts]
     run = run | {sort: _pop_questions(file, sort, tables, other_readings) for sort in sorts}
     if misspelled := _find_misspelled(file, operation):
         run |= {sort: [*run[sort], *misspelled] for sort in sorts}
@@ -213,7 +212,6 @@ def _parse_tables(file: MappingText, raw: dict[str, Any]) -> MappingFile:
         rivals=tuple(_parse_rivals(file, raw)),
         tests=bool(file.flag("tests", raw)),
         lines=_parse_meanings(file, described) if "lines" in raw else (),
-        doubted=frozenset(target for entries in questions for target in entries),
         label=str(raw.get("label", "")),
         suspicions=tuple(_parse_suspicions(file, raw.get("suspect", []))),
     )

@@ -130,9 +130,10 @@ class TableSample:
         if "process" not in self._fields and len(self.tables) == 1:
             remarks.append("No column is plainly the process. Add process={COLUMN} after *.")
         if "key" in self._fields and len(self._fields.keys() & set(TIME_COLUMNS)) < 2:
-            remarks.append("Calls need a start and an end, as in start_ms={FROM} time_ms={TO}.")
+            remarks.append("If a row is a whole call, add start_ms={START} time_ms={END} after *.")
         # A row's own time is read without a setting.
         used = {*self._fields.values(), *filter(names_own_time, self._times[:1])}
+        used.update(name for selector, _, _ in self._selections for name in selector.names)
         names = [shorten(name, 40) for name in self._columns if name not in used]
         if len(names) > MAX_COLUMNS + 1:
             names[MAX_COLUMNS:] = [f"{len(names) - MAX_COLUMNS:,} more"]
@@ -153,7 +154,7 @@ class TableSample:
         """Returns the kinds, rarest first. What matters is often rare, as an election is."""
         counts = Counter[str]()
         examples: dict[str, str] = {}
-        for selector, records, rows in self._select_kinds():
+        for selector, records, rows in self._selections:
             template = _spell(selector)
             counts[template] += len(rows)
             if template not in examples:
@@ -165,6 +166,10 @@ class TableSample:
             RowKind(one, OPEN, counts[one], textwrap.shorten(examples[one], room, placeholder=" …"))
             for one in rarest_first
         )
+
+    @cached_property
+    def _selections(self) -> list[tuple[Selector, RecordTable, Int64]]:
+        return list(self._select_kinds())
 
     def _select_kinds(self) -> Iterator[tuple[Selector, RecordTable, Int64]]:
         """Yields each table's rows of each kind, or of each variant such as a failed call."""
@@ -187,7 +192,7 @@ class TableSample:
             is_telling = has_word(kind, "role state")
         else:
             has_markers = any(has_word(cell, "@marker") for cell in set(self._columns[name][:200]))
-            is_telling = has_markers or is_named(name, *VARIANT_ROLES)
+            is_telling = has_markers or has_word(name, "phase") or is_named(name, *VARIANT_ROLES)
         if not is_telling:
             return False
         words = {word for records, rows in parts for word, _ in _group(records, name, rows)}

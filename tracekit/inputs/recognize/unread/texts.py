@@ -111,7 +111,7 @@ class TextSample:
     @cached_property
     def shapes(self) -> list[LineShape]:
         """The shapes, commonest first."""
-        return find_shapes(self.lines, only_common=True)
+        return find_shapes(self.lines)
 
     def first_lines(self, total: int) -> list[str]:
         """Returns at most this many lines, from the start of each log."""
@@ -154,8 +154,8 @@ class TextSample:
         """What the list of kinds does not show."""
         remarks = []
         listed = sum(entry.kind.count for entry in self.entries)
-        if others := sum(len(shape.lines) for shape in self.shapes) - listed:
-            remarks.append(f"Left out: {count(others, 'line')} of stack traces or bare values.")
+        if (others := sum(bool(_WORD.search(line)) for line in self.lines) - listed) > 0:
+            remarks.append(f"Not listed: {count(others, 'other line')}, such as stack traces.")
         has_banner_of_mit_lab = any(line.startswith("Test (") for line in self.lines)
         if has_banner_of_mit_lab and looks_like_raft("\n".join(self.lines)):
             remarks.append(PASTE_A_FILE)
