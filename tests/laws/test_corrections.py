@@ -1,18 +1,14 @@
 """One option corrects one fact of a guess: the table then reads as if it had the usual names."""
 
 import json
-import re
-import shlex
 from pathlib import Path
 
-import click
 import pytest
-from click.testing import CliRunner
 
 import tracekit
 from tests.inputs.read.descriptions.support import command
 from tests.laws.containers import CONTAINERS, FILES, as_csv, as_json_lines, as_parquet
-from tracekit.cli.main import main
+from tracekit.inputs.recognize.unread.proposing import propose_unread
 
 pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
 
@@ -158,37 +154,27 @@ def test_only_a_guessed_table_can_be_corrected():
         assert code == 2 and "can only correct the guess for a table" in output
 
 
-def follow_advice(file, replacements):
-    """Runs the options that a table's first analysis prints, with their blanks filled in."""
-    first = CliRunner().invoke(click.command()(lambda: main(["analyze", file])), [])
-    assert first.exit_code in (2, 3) and "=> ignore" not in first.output
-    options = []
-    for option in re.findall(r"(?m)^ +--line .*", first.output):
-        for old, new in replacements.items():
-            option = re.sub(old, new, option)
-        options += shlex.split(option)
-    return options, command("analyze", file, *options)[0]
-
-
-@pytest.mark.parametrize("broken", [False, True])
-def test_a_missing_process_is_the_only_advice(broken):
-    rows = [row | {"vc": None} for row in rename(clocks(broken), "node", "agent")]
-    rows.sort(key=lambda row: row["agent"])
-    options, code = follow_advice(as_csv(rows, "run"), {})
-    assert options == ["--line", "* => process={agent}"] and code == broken
-
-
-def test_a_missing_unit_is_the_only_advice():
-    rows = [row | {"took_ms": 3000} for row in calls(broken=True)]
-    options, code = follow_advice(as_csv(rename(rows, "took_ms", "took"), "run"), {"UNIT": "us"})
-    assert options == ["--line", "* => took_us={took}"] and code == 1
-
-
 @pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("container", [as_csv, as_json_lines, as_parquet])
 @pytest.mark.parametrize("broken", [False, True])
-def test_the_printed_description_works_once_it_has_verbs(container, broken):
+def test_the_proposal_for_unknown_labels_works_once_it_has_verbs(container, broken):
     words = {"send": "flung", "recv": "caught"}
     rows = [row | {"event": words[row["event"]], "vc": None} for row in clocks(broken)]
-    verbs = {"flung => VERB": "flung => send", "caught => VERB": "caught => receive"}
-    assert follow_advice(container(rows, "run"), verbs)[1] == broken
+    file = container(rows, "run")
+    text = propose_unread([Path(file)]).text
+    text = text.replace('flung" = "VERB', 'flung" = "send').replace('"VERB"', '"receive"')
+    Path("run.toml").write_text(text, "utf-8")
+    assert command("analyze", file, "--from", "run.toml")[0] == broken
+
+
+@pytest.mark.parametrize("broken", [False, True])
+def test_a_missing_process_takes_one_correction(broken):
+    rows = [row | {"vc": None} for row in rename(clocks(broken), "node", "agent")]
+    rows.sort(key=lambda row: row["agent"])
+    assert command("analyze", as_csv(rows, "run"), "--line", "* => process={agent}")[0] == broken
+
+
+def test_a_missing_unit_takes_one_correction():
+    rows = [row | {"took_ms": 3000} for row in calls(broken=True)]
+    file = as_csv(rename(rows, "took_ms", "took"), "run")
+    assert command("analyze", file, "--line", "* => took_us={took}")[0] == 1

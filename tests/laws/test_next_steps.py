@@ -50,7 +50,7 @@ def test_each_unknown_has_a_step_and_its_verdicts_come_true(case, analyze):
     blocks = re.findall(r"(?ms)^UNKNOWN +[a-z][\w.,\- ]*\n(?= +\S).*?(?=^[A-Z0-9=]|\Z)", output)
     blocks = [block for block in blocks if " why: " in block]
     assert all(" try: " in block for block in blocks)
-    assert blocks or re.search(r"--line|--rule|--per|try: ", output)
+    assert blocks or re.search(r"--line|--rule|--per|--accept|try: ", output)
 
     if len(blocks) == 1:
         for step in paragraphs(blocks[0], "try:"):

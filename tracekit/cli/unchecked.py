@@ -26,6 +26,7 @@ from tracekit.report.finding import verdict_block
 from tracekit.report.terminal import NO_VERDICT
 from tracekit.results import Verdict
 from tracekit.trace.provenance.proposals import Proposal
+from tracekit.trace.run import PROGRESS
 
 MAX_NAMES = 56
 SAMPLE = 5
@@ -163,9 +164,12 @@ class UncheckedLogs:
 
 
 def _has_plausible_guess(run: CheckedRun) -> bool:
-    """Whether a guess suspects a violation, or gave a meaning to a fair share of the lines."""
+    """Whether a guess suspects a violation, or reads a fair share of the lines for a check."""
     if any(check.suspected for check in run.result.checks):
         return True
+    verdicts = {check.verdict for check in run.result.required if check.check != PROGRESS}
+    if verdicts <= {Verdict.NOT_APPLICABLE}:
+        return False
     accounts = run.result.trace.accounts
     return sum(one.used for one in accounts) >= MIN_SHARE * sum(one.total for one in accounts)
 

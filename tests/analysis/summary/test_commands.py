@@ -33,7 +33,7 @@ def write_store(last_line):
 def test_unknown_logs_get_one_summary_and_keep_their_codes():
     code, text = command("analyze", *write_unknown())
     assert code == 2
-    assert text.count("error[TK201]") == text.count("LAST LINES") == text.count("To check") == 1
+    assert text.count("error[TK201]") == text.count("LAST LINES") == text.count("PROPOSED") == 1
     assert f"09:00:20 {ERROR} n1.log:11" in text
     with pytest.raises(tracekit.TracekitError, match="is broken"):
         tracekit.analyze("n1.log")

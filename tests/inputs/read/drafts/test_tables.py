@@ -251,7 +251,7 @@ def test_a_folder_does_not_pass_without_one_of_its_tables(tmp_path, capsys):
     save("who,what / c1,repriced / c2,quoted", "runs/c.csv")
     code, output = run(capsys, "runs", "--separate")
     assert code == 2
-    assert "--line 'what=quoted => VERB'" in output
+    assert "1 × what=quoted => VERB" in output
 
 
 @pytest.mark.parametrize(("lamport", "code"), [(2, 0), (0, 1)])

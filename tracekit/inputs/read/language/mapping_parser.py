@@ -36,7 +36,6 @@ from tracekit.inputs.read.language.message_templates import Template
 from tracekit.inputs.read.language.source_parser import parse_sources, selects_rows
 from tracekit.trace.origins.subjects import CALLS, CORE_SUBJECTS, NEEDLESS_FOR
 from tracekit.trace.provenance.guesses import ANY_FIELD
-from tracekit.trace.provenance.proposals import OPEN
 from tracekit.trace.provenance.stored_sentences import without_edits
 from tracekit.trace.run import DEFAULTS, IN_TURN, Run, about_subjects
 from tracekit.trace.schema import FIELD, REQUIRED
@@ -276,35 +275,17 @@ def _table_of_lines(file: MappingText, raw: Mapping[str, Any]) -> dict[str, Any]
 
 
 def _parse_meanings(file: MappingText, table: Mapping[str, Any]) -> tuple[Line, ...]:
-    """Parses the entries of [lines]. Those that are still to be filled in are skipped.
-
-    Their lines then count as not described, so they raise the same doubts as any others.
-    """
-    from tracekit.inputs.read.language.line import EVERY_LINE, PART
-    from tracekit.inputs.read.language.verbs import describe_verbs
-
+    """Parses the entries of [lines]. One with an empty meaning is still to be filled in."""
     places = {}
-    has_verb = False
     for template, meaning in table.items():
         if not isinstance(meaning, str):
             raise file.invalid(template, meaning, 'a verb in quotes, such as "leader"')
-        # Whoever has named a value wants the entry, so its `VERB` is an error.
-        is_open = meaning == OPEN and not any(part["slot"] for part in PART.finditer(template))
-        if meaning and not is_open:
-            has_verb |= template != EVERY_LINE
+        if meaning:
             if file.place(template)[0]:
                 place = file.at(template)
             else:
                 place = f"{file.path}:  {template!r}"
             places[f"{template} => {meaning}"] = place
-    if not has_verb and OPEN in table.values():
-        raise TracekitError(
-            "TK211",
-            "the mapping has not been filled in",
-            at=file.at("lines"),
-            want=describe_verbs(),
-            help="replace VERB in each entry that matters; tracekit explain lines has examples",
-        )
     if not places:
         advice = "write a verb for each template that matters; tracekit explain lines lists them"
         raise TracekitError(

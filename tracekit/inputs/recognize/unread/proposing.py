@@ -1,6 +1,8 @@
 """Proposes a mapping with every kind of row or line in some logs, and `VERB` for each meaning.
 
 Verbs are never guessed here, and neither is `ignore`: once saved, a wrong one would be trusted.
+A `VERB` that is left in the mapping is an error, since an overlooked kind of write could make a
+correct read look wrong. So only the kinds on the screen get one, and the other entries are empty.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -8,10 +10,11 @@ from pathlib import Path
 
 from tracekit.base.words import clean, count, listed
 from tracekit.errors import ErrorTrait, TracekitError
+from tracekit.inputs.lines.files import choose_logs
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.recognize.unread.tables import TableSample, sample_tables
-from tracekit.inputs.recognize.unread.texts import TextSample
-from tracekit.trace.provenance.proposals import OPEN, Proposal, name_mapping
+from tracekit.inputs.recognize.unread.texts import Entry, TextSample
+from tracekit.trace.provenance.proposals import OPEN, SHOWN_KINDS, Proposal, name_mapping
 
 HELP_WIDTH = 91
 """An error's labels take the rest of a line."""
@@ -22,15 +25,15 @@ NO_EVENTS = (
     "Otherwise log each step with its process, as in: n1 leads term 4 (tracekit explain lines)"
 )
 FILL_TEXT = """\
-# In each entry that matters, replace VERB with what happened and name the values, as in
+# Replace each VERB with what happened, and name the values that it needs, as in
 #   "{process} leads term {term}" = "leader"
 """
 FILL_TABLE = """\
-# In each entry that matters, replace VERB with what happened and add its fields, as in
+# Replace each VERB with what happened, and add the fields that it needs, as in
 #   "event=stored" = "write key={item} value={price}"
 """
 FILL_REST = """\
-# Leave or delete the rest, or write "ignore" to declare it harmless. The first match wins.
+# If an entry does not matter, delete it or write "ignore". An empty one is skipped.
 # Then pass this file with --from. `tracekit explain lines` lists the verbs and their fields.
 """
 
@@ -39,23 +42,29 @@ def propose_unread(files: Sequence[Path]) -> Proposal | None:
     """Returns a mapping to be filled in, unless nothing in the files looks like an event."""
     if tables := sample_tables(files):
         return _propose_for_tables(tables, files)
-    return propose_for_texts(TextSample(files))
+    return propose_for_texts(TextSample(choose_logs(files)))
 
 
 def propose_for_texts(texts: TextSample) -> Proposal | None:
     """Does what `propose_unread` does for text logs that have been sampled."""
     if not texts.entries:
         return None
-    # A template also matches the lines of a longer one that contains it, so that goes first.
-    whole = [entry for entry in texts.entries if entry.example]
-    whole = sorted(whole, key=lambda entry: sum(entry.template in one.template for one in whole))
+    likely = [entry for entry in texts.entries if entry.example]
+    to_fill = (likely or texts.entries)[:SHOWN_KINDS]
+
+    def count_longer(entry: Entry) -> int:
+        return sum(entry.template in other.template for other in likely)
+
     lines = []
-    for entry in whole:
+    # A template also matches the lines of a longer one that contains it, so that goes first.
+    for entry in sorted(likely, key=count_longer):
         lines += ["", f"# {entry.kind.count:,} × {clean(entry.example)}"]
-        lines.append(f"{inline(entry.template)} = {inline(OPEN)}")
+        lines.append(_write_entry(entry.template, is_open=entry in to_fill))
     if rest := [entry for entry in texts.entries if not entry.example]:
         lines += ["", "# Only the first words of these are saved, since lines may hold secrets."]
-        lines += [_write_entry(entry.template, entry.kind.count) for entry in rest]
+    for entry in rest:
+        written = _write_entry(entry.template, is_open=entry in to_fill)
+        lines.append(f"{written}    # {entry.kind.count:,} ×")
     return Proposal(
         name=_name(texts.logs),
         text="\n".join([FILL_TEXT + FILL_REST, "[lines]", *lines, ""]),
@@ -70,7 +79,9 @@ def _propose_for_tables(tables: TableSample, files: Sequence[Path]) -> Proposal:
     lines = [f"# {clean(remark)}" for remark in tables.remarks]
     if tables.shared:
         lines.append(f'"*" = {inline(tables.shared)}')
-    lines += [_write_entry(kind.rows, kind.count) for kind in kinds]
+    for position, kind in enumerate(kinds):
+        written = _write_entry(kind.rows, is_open=position < SHOWN_KINDS)
+        lines.append(f"{written}    # {kind.count:,} ×")
     return Proposal(
         name=_name(files),
         text="\n".join([FILL_TABLE + FILL_REST, "[lines]", *lines, ""]),
@@ -81,8 +92,8 @@ def _propose_for_tables(tables: TableSample, files: Sequence[Path]) -> Proposal:
     )
 
 
-def _write_entry(template: str, matches: int) -> str:
-    return f"{inline(template)} = {inline(OPEN)}    # {matches:,} ×"
+def _write_entry(template: str, *, is_open: bool) -> str:
+    return f"{inline(template)} = {inline(OPEN if is_open else '')}"
 
 
 def _name(files: Sequence[Path]) -> str:
@@ -115,7 +126,7 @@ def add_proposal(
                 error.summary = "the table needs a mapping"
     else:
         paths = [path for path in paths if errors[path].code != "TK103"]
-        texts = TextSample([files[path] for path in paths])
+        texts = TextSample(choose_logs(files[path] for path in paths))
         if not texts.shapes:
             return
         proposal = propose_for_texts(texts)

@@ -203,7 +203,7 @@ class TextSample:
         turns = Counter[tuple[Chance, str]]()
         ranked = []
         for shape in shapes:
-            subject = next((one for one in SUBJECTS if has_word(_cut(shape.template), one)), "")
+            subject = _find_subject(_cut(shape.template))
             repeats = len(shape.lines) > 1
             if not self._is_logged(shape) or not (repeats or VALUE in shape.template):
                 chance = Chance.UNLIKELY
@@ -220,7 +220,8 @@ class TextSample:
         position = min(shape.lines)
         template = _cut(shape.template)
         words = len(_WORD.findall(template))
-        if not words or template.count(VALUE) > MAX_VALUES_PER_WORD * words:
+        has_too_few_words = not words or template.count(VALUE) > MAX_VALUES_PER_WORD * words
+        if has_too_few_words and not _find_subject(template):
             return False
         has_only_labels = not _WORD.search(_LABELED_VALUE.sub("", template))
         is_registers = has_only_labels and _ADDRESS.search(self.lines[position])
@@ -249,6 +250,10 @@ class TextSample:
         # Stack traces and compilers' messages are indented, or go on in a line that is.
         is_in_block = any(text[:1].isspace() for text in self.lines[position : position + 2])
         return not is_in_block and not read_header(line)
+
+
+def _find_subject(template: str) -> str:
+    return next((subject for subject in SUBJECTS if has_word(template, subject)), "")
 
 
 def _with_whole_word(template: str, end: int) -> str:

@@ -1,11 +1,9 @@
-"""An unknown log shows its shapes, as options and as a table that are ready to edit."""
+"""An unknown log gets a proposal with every kind of line, which is ready to be filled in."""
 
 import codecs
 import gzip
 import random
 import re
-import shlex
-import sys
 import tomllib
 
 import pyarrow as pa
@@ -18,8 +16,9 @@ from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.drafts.line_shapes import find_shapes
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
-from tracekit.inputs.recognize import suggestions as unknown_logs
-from tracekit.inputs.recognize.suggestions import LogShapes
+from tracekit.inputs.recognize.unread import proposing, texts
+from tracekit.inputs.recognize.unread.proposing import propose_unread
+from tracekit.trace.provenance.proposals import SHOWN_KINDS
 
 LOG = (
     "10:00:01 INFO k1 ist's in Runde 4\n10:00:02 INFO k2 wartet auf $HOME\n"
@@ -116,19 +115,19 @@ def test_shapes_do_not_depend_on_the_language():
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.platform == "win32", reason="the quoting is that of a POSIX shell")
 @pytest.mark.parametrize(("options", "code"), [((), 2), (("--from", "infer"), 3)])
-def test_a_suggested_option_needs_only_names_and_a_verb(tmp_path, options, code):
+def test_a_shown_line_needs_only_names_and_a_verb(tmp_path, options, code):
     (tmp_path / "a.log").write_text(LOG)
     result = run("analyze", tmp_path / "a.log", *options)
-    assert result.return_value == code and "tracekit explain lines" in result.output
-    option, line = shlex.split(re.search("(--line .*Runde.*)", result.output)[1])
+    assert result.return_value == code and "Add --accept to save this as a.toml" in result.output
+    line = re.search("2 × (.*Runde.* => VERB)", result.output)[1]
     edited = line.format("{process}", "{term}").replace("VERB", "leader")
-    assert "k1 and k2 both led term 4" in run("analyze", tmp_path / "a.log", option, edited).output
+    output = run("analyze", tmp_path / "a.log", "--line", edited).output
+    assert "k1 and k2 both led term 4" in output
 
 
 @pytest.mark.slow
-def test_many_files_share_one_screen_with_the_rarest_shape(tmp_path):
+def test_many_files_share_one_screen_and_one_proposal(tmp_path):
     chatter = "".join(f"{'bla ' * length}1\n" for length in range(1, 30))
     for number in range(12):
         (tmp_path / f"{number}.log").write_text(chatter)
@@ -136,102 +135,124 @@ def test_many_files_share_one_screen_with_the_rarest_shape(tmp_path):
         gzip.compress(b"\x1b[31mganz selten\x1b[0m und ziemlich \x07 laut 5\n")
     )
     output = run("analyze", tmp_path).output
-    assert output.count("error[TK201]") == 1 and len(output.splitlines()) < 36
-    assert "ganz selten und ziemlich ... laut {} => VERB" in output
+    assert output.count("error[TK201]") == output.count("PROPOSED") == 1
+    assert len(output.splitlines()) <= 40
+    with pytest.raises(tracekit.TracekitError) as error:
+        tracekit.analyze(tmp_path)
+    assert error.value.proposal.name == f"{tmp_path.name}.toml"
+    assert "ganz selten und" in tomllib.loads(error.value.proposal.text)["lines"]
+
+
+def analyze_with(folder, mapping):
+    (folder / "a.toml").write_text(mapping, encoding="utf-8")
+    return tracekit.analyze(folder / "a.log", format=folder / "a.toml")
 
 
 @pytest.mark.slow
-def test_infer_lists_every_shape_for_editing(tmp_path):
-    (tmp_path / "a.log").write_text(LOG)
+def test_infer_prints_the_proposal_which_works_once_it_is_filled_in(tmp_path):
+    proposal = propose(tmp_path, LOG.splitlines())
     table = run("convert", tmp_path / "a.log", "--infer").stdout
+    assert table == proposal.text and "# 2 × k1 ist's in Runde 4" in table
     assert tomllib.loads(table) == {
-        "lines": {"{} ist's in Runde {}": "", "{} wartet auf $HOME": ""}
+        "lines": {"{} ist's in Runde {}": "VERB", "{} wartet auf $HOME": "VERB"}
     }
-    assert "# 2 × 10:00:01 INFO k1" in table
-    edited = table.replace(
-        '{} ist\'s in Runde {}" = ""', '{process} ist\'s in Runde {term}" = "leader"'
-    )
-    (tmp_path / "a.toml").write_text(edited, encoding="utf-8")
-    assert run("analyze", tmp_path / "a.log", "--from", tmp_path / "a.toml").return_value == 1
+    named = table.replace("\"{} ist's in Runde {}", "\"{process} ist's in Runde {term}")
+    half_filled = named.replace('"VERB"', '"leader"', 1)
+    for unfilled in (table, half_filled):
+        with pytest.raises(tracekit.TracekitError, match="replace VERB"):
+            analyze_with(tmp_path, unfilled)
+    assert analyze_with(tmp_path, half_filled.replace('"VERB"', '"ignore"')).exit_code == 1
+
+
+def test_only_likely_kinds_on_the_screen_have_to_be_filled_in(tmp_path):
+    meanings = tomllib.loads(propose(tmp_path, CHATTER * 2).text)["lines"].values()
+    assert list(meanings).count("VERB") == SHOWN_KINDS < len(meanings)
+    proposal = propose(tmp_path, ["Welcome", "n1 leads term 1"])
+    assert tomllib.loads(proposal.text)["lines"] == {"{} leads term {}": "VERB", "Welcome": ""}
 
 
 def test_only_the_start_of_a_large_log_is_surveyed(tmp_path, monkeypatch):
-    monkeypatch.setattr(unknown_logs, "MAX_BYTES", len(LOG) + 20)
-    (tmp_path / "a.log").write_text(LOG * 100)
-    assert LogShapes([tmp_path / "a.log"]).summary.startswith(
-        "2 kinds of line in the first 3 lines"
-    )
+    monkeypatch.setattr(texts, "MAX_BYTES", len(LOG) + 20)
+    proposal = propose(tmp_path, LOG.splitlines() * 100)
+    assert proposal.summary == "2 kinds of line in the first 3 lines"
 
 
 def test_a_skipped_file_is_not_surveyed(tmp_path, monkeypatch):
-    monkeypatch.delattr(unknown_logs, "LogShapes")
+    monkeypatch.delattr(proposing, "TextSample")
     (tmp_path / "a.log").write_text(LOG)
     (tmp_path / "run.jsonl").write_text('{"process": "a", "kind": "internal"}\n')
     assert "skipped" in run("analyze", tmp_path).output
 
 
-@pytest.mark.parametrize(("log", "is_json"), [('{"msg": "quoted"}\n', True), (LOG, False)])
-def test_only_a_json_log_is_sent_to_the_json_guide(tmp_path, log, is_json):
-    (tmp_path / "a.log").write_text(log)
-    advice = LogShapes([tmp_path / "a.log"]).as_options()
-    assert ("tracekit explain tables" in advice) == is_json
+def propose(folder, lines):
+    (folder / "a.log").write_text("\n".join([*lines, ""]))
+    return propose_unread([folder / "a.log"])
 
 
 def suggest(folder, lines):
-    """Returns the suggested options for a log."""
-    (folder / "a.log").write_text("\n".join([*lines, ""]))
-    advice = LogShapes([folder / "a.log"]).as_options().splitlines()
-    assert len(advice) <= 8 and max(map(len, advice)) <= 100
-    return [shlex.split(line)[1] for line in advice[1:-1]]
+    """Returns the lines of the proposal for a log."""
+    proposal = propose(folder, lines)
+    assert max(map(len, proposal.lay_out())) <= 100
+    return [kind.line for kind in proposal.kinds]
 
 
-def elections(stands="starts an election in term {term}", wins="m{n} is now leader of term {term}"):
-    lines = []
-    for term in range(1, 5):
-        n = term % 3
-        lines.append(f"m{n} " + stands.format(term=term, old=term - 1))
-        lines.append(f"m{(n + 1) % 3} casts its vote for m{n} in term {term}")
-        lines.append(f"m{(n + 2) % 3} refuses its vote for m{n} in term {term}")
-        lines += wins.format(n=n, term=term).splitlines()
-        lines.append(f"m{n} wrote x {term}")
-    return lines
+CHATTER = [f"{'bla ' * length}1" for length in range(1, 16)]
+
+
+def test_rare_events_are_shown_before_common_chatter_and_messages(tmp_path):
+    sends = [f"n1 sent {'big ' * length}bread to n2" for length in range(14)]
+    rare = ["n1 got a marker from n2", "n1 applies entry 4", "n1 leads term 3", "S1 T1 commit 0 1"]
+    lines = suggest(tmp_path, ["Welcome", *(CHATTER + sends) * 5, *rare * 2])
+    assert len(lines) == len(CHATTER + sends + rare) + 1 - 12  # Hidden chatter shares its words.
+    assert {f"{template} => VERB" for template in templates(rare)} < set(lines[:SHOWN_KINDS])
+    assert lines[-1] == "Welcome => VERB"
+
+
+def test_the_mapping_keeps_only_the_first_words_of_unlikely_lines(tmp_path):
+    lines = ["n1 leads term 3 password=hushone", "connecting with the key hushtwo", "pin=hushthree"]
+    hidden = ["user 7 has typed in hushfour"]
+    proposal = propose(tmp_path, [*CHATTER * 2, *lines, *hidden])
+    assert "hush" not in proposal.text + "".join(proposal.lay_out(in_full=True))
+    saved = tomllib.loads(proposal.text)["lines"]
+    assert {"{} leads term {} password=", "connecting with the", "user {} has typed"} < set(saved)
+
+
+def test_a_template_is_saved_after_a_longer_one_that_contains_it(tmp_path):
+    proposal = propose(tmp_path, ["n1 votes for n2"] * 3 + ["n1 votes for n2 in vain"] * 2)
+    saved = list(tomllib.loads(proposal.text)["lines"])
+    assert saved == ["{} votes for {} in vain", "{} votes for {}"]
+
+
+@pytest.mark.parametrize(("banner", "is_lab"), [("Test (3A): election", True), ("hello", False)])
+def test_only_a_raft_lab_is_told_to_print_its_state(tmp_path, banner, is_lab):
+    proposal = propose(tmp_path, [banner, "S1 leads term 3"])
+    assert ("tracekit record raft" in str(proposal)) == is_lab
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("more", "code"), [([], 0), (["m2 is now leader of term 4"], 1)])
-def test_guessed_raft_options_work_as_they_are(tmp_path, more, code):
-    options = suggest(tmp_path, elections() + more)
-    assert [option.split()[-1] for option in options] == ["leader", "vote", "candidate"]
-    assert tracekit.analyze(tmp_path / "a.log", lines=options).exit_code == code
-
-
-@pytest.mark.parametrize(
-    ("lines", "verbs"),
-    [
-        (elections(stands="starts an election in term {old}"), {"leader", "vote"}),
-        (elections(wins="m{n} rules"), {"VERB"}),
-        (elections(wins="m7 is now leader of term {term}"), {"VERB"}),
-        (elections(wins="m0 won election, term {term}\nm1 won election, term {term}"), {"VERB"}),
-        (elections() * 2, {"VERB"}),
-        (["=== RUN   TestA", *elections()] * 2, {"new-run", "leader", "vote", "candidate"}),
-        (["c1 wrote x 1", "c2 read x 1"], {"VERB"}),
-    ],
-)
-def test_a_verb_is_filled_in_only_if_the_log_supports_it(tmp_path, lines, verbs):
-    assert {option.split()[-1] for option in suggest(tmp_path, lines)} == verbs
+@pytest.mark.parametrize(("chatter", "is_guess"), [(0, True), (60, False)])
+def test_a_fruitless_guess_is_offered_only_if_it_read_much_of_the_log(tmp_path, chatter, is_guess):
+    lines = ["S0 became leader for term 1", "S1 became leader for term 2", "S2 is now the boss"]
+    propose(tmp_path, [f"10:00:00 {line}" for line in [*lines, *["oven 1 is hot"] * chatter]])
+    result = run("analyze", tmp_path / "a.log")
+    assert result.return_value == 3 and result.output.count("PROPOSED") == 1
+    assert ("save this guess as a.toml" in result.output) == is_guess
+    assert ("60 × oven {} is hot => VERB" in result.output) != is_guess
 
 
 @pytest.mark.parametrize("time", ["", "10:00:00 "])
-def test_stack_frames_and_compiler_output_are_not_suggested(tmp_path, time):
+def test_compiler_output_comes_last_and_stack_frames_are_only_counted(tmp_path, time):
     build = ["warning: 2 unused imports", "  --> src/oven.rs:3:5", "Welcome to the bakery"]
     dump = ["main.bake(0xc01)", "\t/src/oven.go:12 +0x1d"] * 4
     events = [f"{time}oven {n} is hot" for n in range(3)]
-    assert suggest(tmp_path, build + events + dump) == ["oven {} is hot => VERB"]
+    proposal = propose(tmp_path, build + events + dump)
+    assert proposal.kinds[0].line == "oven {} is hot => VERB"
+    assert "bake(" not in proposal.text and "such as stack traces" in str(proposal)
 
 
-def test_a_json_record_is_suggested_by_its_message(tmp_path):
+def test_a_json_record_is_listed_by_its_message(tmp_path):
     record = '{"ts":1,"level":"info","msg":"oven lit","heat":{"top":200}}'
-    assert suggest(tmp_path, [record]) == ['"msg":"oven lit" => VERB']
+    assert suggest(tmp_path, [record] * 2) == ['msg="oven lit" => VERB']
 
 
 DUMPS = {
@@ -263,15 +284,8 @@ DUMPS = {
 def test_a_dump_gets_no_template(tmp_path, name):
     events = ["10:00:00 oven 1 is hot"] * 2
     assert suggest(tmp_path, events + DUMPS[name]) == ["oven {} is hot => VERB"]
-    (tmp_path / "a.log").write_text("\n".join(DUMPS[name]))
-    assert LogShapes([tmp_path / "a.log"]).as_options() == unknown_logs.NO_EVENTS
+    assert propose(tmp_path, DUMPS[name]) is None
 
 
 def test_a_line_of_keys_and_numbers_gets_a_template(tmp_path):
     assert suggest(tmp_path, ["oven=1 heat=200"]) == ["oven={} heat={} => VERB"]
-
-
-def test_few_templates_are_suggested_and_messages_come_first(tmp_path):
-    chatter = [f"{'bla ' * length}1" for length in range(1, 9)]
-    options = suggest(tmp_path, [*chatter[:4] * 3, *["sent bread to n2"] * 2, *chatter[4:]])
-    assert len(options) == 4 and options[0] == "sent bread to {} => VERB"
