@@ -8,7 +8,7 @@ import pytest
 import tracekit
 from tests.inputs.read.descriptions.support import command
 from tests.laws.containers import CONTAINERS, FILES, as_csv, as_json_lines, as_parquet
-from tracekit.inputs.recognize.unread.proposing import propose_unread
+from tracekit.inputs.whole.unread import propose_unread
 
 pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
 

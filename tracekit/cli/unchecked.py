@@ -19,8 +19,8 @@ from tracekit.cli.text import style, width
 from tracekit.errors import ErrorKind, ErrorTrait, TracekitError
 from tracekit.inputs.lines.files import choose_logs, looks_like_log
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.unread.proposing import NO_EVENTS, how_to_fill, propose_for_texts
 from tracekit.inputs.recognize.unread.texts import TextSample
+from tracekit.inputs.whole.unread import NO_EVENTS, how_to_fill, propose_for_texts
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.finding import verdict_block
 from tracekit.report.terminal import NO_VERDICT

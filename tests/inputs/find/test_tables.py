@@ -71,7 +71,7 @@ def test_a_drafted_data_frame_says_how_to_get_its_mapping() -> None:
 def test_a_table_that_is_not_a_log() -> None:
     pq.write_table(pa.table({"fruit": ["fig", "pear"], "price": [1.5, 2.5]}), "prices.parquet")
     code, output = run("analyze prices.parquet")
-    assert code == 2 and "fruit=fig price=1.5" in output and "explain tables" in output
+    assert code == 2 and "fruit=fig price=1.5" in output and "--accept" in output
 
 
 @pytest.mark.sweep(quick=1)

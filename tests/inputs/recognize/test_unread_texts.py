@@ -16,8 +16,9 @@ from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.drafts.line_shapes import find_shapes
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
-from tracekit.inputs.recognize.unread import proposing, texts
-from tracekit.inputs.recognize.unread.proposing import propose_unread
+from tracekit.inputs.recognize.unread import texts
+from tracekit.inputs.whole import unread
+from tracekit.inputs.whole.unread import propose_unread
 from tracekit.trace.provenance.proposals import SHOWN_KINDS
 
 LOG = (
@@ -178,7 +179,7 @@ def test_only_the_start_of_a_large_log_is_surveyed(tmp_path, monkeypatch):
 
 
 def test_a_skipped_file_is_not_surveyed(tmp_path, monkeypatch):
-    monkeypatch.delattr(proposing, "TextSample")
+    monkeypatch.delattr(unread, "TextSample")
     (tmp_path / "a.log").write_text(LOG)
     (tmp_path / "run.jsonl").write_text('{"process": "a", "kind": "internal"}\n')
     assert "skipped" in run("analyze", tmp_path).output

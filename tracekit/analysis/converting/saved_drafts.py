@@ -18,10 +18,10 @@ from tracekit.inputs.read.drafts.infer import Draft
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.recognize.choice import INFER, ByMapping, Choice
-from tracekit.inputs.recognize.unread.proposing import propose_unread
 from tracekit.inputs.whole.guessed_lines import have_same_events, read_if_small
 from tracekit.inputs.whole.many_files import draft_for
 from tracekit.inputs.whole.runs import read_runs
+from tracekit.inputs.whole.unread import propose_unread
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import joint_uses
 from tracekit.trace.provenance.guesses import ANY_FIELD

@@ -249,8 +249,8 @@ def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) 
     )
     if logs:
         return next(iter(logs))
-    from tracekit.inputs.recognize.unread.proposing import HELP_WIDTH, propose_unread
     from tracekit.inputs.recognize.unread.tables import suggest_columns
+    from tracekit.inputs.whole.unread import HELP_WIDTH, propose_unread
 
     if choices:
         raise suggest_columns(errors["table"], [file])

@@ -539,7 +539,7 @@ def _propose_mapping(errors: Mapping[str, TracekitError], files: Files) -> None:
         path: error for path, error in errors.items() if error.kind is ErrorKind.UNKNOWN_FORMAT
     }
     if unknown:
-        from tracekit.inputs.recognize.unread.proposing import add_proposal
+        from tracekit.inputs.whole.unread import add_proposal
 
         own = {path: as_file(file) for path, file in files.paths.items() if path in unknown}
         undrafted = {path for path in own.keys() - files.named if not is_table(own[path])}

@@ -1,1 +1,1 @@
-"""Begins a mapping for logs whose meaning cannot be guessed. Start with `proposing.py`."""
+"""Lists the kinds of row (`tables.py`) or line (`texts.py`) in logs whose meaning is unknown."""
