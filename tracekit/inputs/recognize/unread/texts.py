@@ -48,25 +48,6 @@ SUBJECTS = (
 )
 """The words of the events that checks read. These subjects take turns on the screen."""
 PASTE_A_FILE = "Or let the servers print their state: tracekit record raft > tracekit.go"
-_WORD = 3
-MAX_TEMPLATE = 72
-"""A longer template is cut, so that its option fits 100 columns in an error's help."""
-MAX_EXAMPLE = 160
-EXAMPLE = "Node {process} leads term {term}"
-ASK_FOR_DRAFT = "to let tracekit guess, name each log explicitly, or add --from infer"
-MANUAL = "tracekit explain lines has each verb's fields, with examples"
-PASTE_A_FILE = "Or let the servers print their state: tracekit record raft > tracekit.go"
-HINTS = {
-    "lines": "Replace VERB with what happened, such as send or write, and name each {}, as in {process}.",
-    "raft-lab": "Replace VERB with leader, candidate or vote, and name each {}, as in {process} and {term}.",
-    "tables": "Replace VERB with what happened, and take its fields from the record: => write key={item.id}",
-}
-"""By guide, how to complete an option."""
-GUESSED = "These are guesses. Compare them with your log, then add them all to the command."
-NO_EVENTS = (
-    "No line says what a process did. If this is not the servers' own log, pass that instead.\n"
-    "Otherwise log each step with its process, as in: n1 leads term 4 (tracekit explain lines)"
-)
 _WORD = re.compile(r"[^\W\d]{2,}")
 _LABELED_VALUE = re.compile(r"\w+(?:\{\})? ?[=:] ?\{\}")
 _ADDRESS = re.compile(r"\b(?:0x[0-9a-f]+|00[0-9a-f]{6,14}|f{4}[0-9a-f]{12})\b")
