@@ -186,7 +186,7 @@ class _Output:
         for run in self.runs:
             for proposal in () if self._is_fruitless(run) else run.result.proposals:
                 proposals.setdefault(proposal, run.files)
-        for proposal in getattr(unchecked, "proposals", ()) if unchecked else ():
+        for proposal in unchecked.proposals if unchecked else ():
             proposals.setdefault(proposal, list(self.sources.paths))
         for path, error in self.inputs.errors.items():
             if error.proposal and path not in self.unknown_logs:

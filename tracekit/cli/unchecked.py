@@ -57,8 +57,6 @@ class UncheckedLogs:
         own = {*errors, *(path for run in runs for path in run.files)}
         self.paths = [file for path, file in files.items() if path in own]
         self._known = [run.result.log_summary for run in runs] + ([unread] if errors else [])
-        for error in errors.values() if runs else ():
-            error.proposal = None  # Only what is shown may be saved, and that is `proposals`.
 
     @cached_property
     def summary(self) -> LogSummary:
@@ -74,11 +72,7 @@ class UncheckedLogs:
     def _guesses(self) -> list[Proposal]:
         """The guesses for the first run that seems to be about what was guessed."""
         for run in filter(_has_plausible_guess, self.runs):
-            proposals = (account.proposal for account in run.result.trace.accounts)
-            by_text: dict[str, Proposal] = {}
-            for proposal in filter(None, proposals):
-                by_text.setdefault(proposal.text, proposal)
-            return list(by_text.values())
+            return list(run.result.proposals)
         return []
 
     @cached_property
@@ -111,7 +105,7 @@ class UncheckedLogs:
         if not self._guesses:
             return "\n".join([*lines, how_to_fill(self.proposals[0])])
         names = clean(listed([guess.name for guess in self._guesses]))
-        step = f"Add --accept to save this guess as {names}, then edit it (tracekit explain lines)."
+        step = f"`analyze --accept` saves this guess as {names}. Edit it, and pass it with --from."
         return "\n".join([*lines, step])
 
     def show(self, delivery: Delivery) -> None:

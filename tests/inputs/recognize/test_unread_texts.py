@@ -120,7 +120,7 @@ def test_shapes_do_not_depend_on_the_language():
 def test_a_shown_line_needs_only_names_and_a_verb(tmp_path, options, code):
     (tmp_path / "a.log").write_text(LOG)
     result = run("analyze", tmp_path / "a.log", *options)
-    assert result.return_value == code and "Add --accept to save this as a.toml" in result.output
+    assert result.return_value == code and "--accept` saves this as a.toml" in result.output
     line = re.search("2 × (.*Runde.* => VERB)", result.output)[1]
     edited = line.format("{process}", "{term}").replace("VERB", "leader")
     output = run("analyze", tmp_path / "a.log", "--line", edited).output

@@ -103,7 +103,7 @@ def _name(files: Sequence[Path]) -> str:
 def how_to_fill(proposal: Proposal) -> str:
     """Returns the sentence below the screen of a mapping that has to be filled in."""
     name = clean(proposal.name)
-    return f"Add --accept to save this as {name}, then replace each VERB (tracekit explain lines)."
+    return f"`analyze --accept` saves this as {name}. Replace each VERB, and pass it with --from."
 
 
 def add_proposal(
