@@ -14,11 +14,11 @@ from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.read.drafts.infer import Draft
 from tracekit.inputs.recognize.choice import ByDraft, ByMapping
 from tracekit.inputs.recognize.drafting import logs_in
-from tracekit.inputs.recognize.suggestions import LogShapes
 from tracekit.inputs.whole.guessed_lines import have_same_events, read_if_small
 from tracekit.inputs.whole.many_files import Origins, draft_for
 from tracekit.inputs.whole.row_kinds.proposing import propose_draft
 from tracekit.inputs.whole.runs import read_runs
+from tracekit.inputs.whole.unread import propose_unread
 from tracekit.results import Verdict
 from tracekit.trace.provenance.guesses import ANY_FIELD, guesses_among
 from tracekit.trace.provenance.proposals import Proposal, name_mapping
@@ -66,8 +66,8 @@ def _find_proposal(draft: Draft, files: Files, config: Config) -> Proposal:
 
 
 def _list_shapes(files: Files) -> str:
-    log_shapes = LogShapes(list(files.paths.values()))
-    return log_shapes.as_table() if log_shapes.shapes else ""
+    proposal = propose_unread(list(files.paths.values()))
+    return proposal.text if proposal else ""
 
 
 def choose_text(proposal: Proposal, files: Files, config: Config) -> str:
