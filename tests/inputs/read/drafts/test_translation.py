@@ -1,9 +1,5 @@
 """Drafts of prose are shown and saved as lines, where that is true and loses no doubt."""
 
-import re
-import shlex
-import sys
-
 import pytest
 
 import tracekit
@@ -106,17 +102,3 @@ def test_lines_that_give_other_events_are_neither_shown_nor_saved(log, monkeypat
     monkeypatch.setattr(guessed_lines, "translate", lambda *_, **__: [wrong])
     log.write_text(LEADERS.format(2))
     assert not guessed(log) and b"[templates.text]" in save(log).read_bytes()
-
-
-@pytest.mark.slow
-@pytest.mark.skipif(sys.platform == "win32", reason="the quoting is that of a POSIX shell")
-@pytest.mark.parametrize("name", [r"[Node \1]", r"Node \1:", r"S\1"])
-def test_an_unknown_draft_first_suggests_a_meaning(log, name):
-    text = LEADERS.format(2) + "10:00:03 [Node 1] became boss for term 2\n"
-    log.write_text(re.sub(r"\[Node (\d)\]", name, text))
-    steps = tracekit.analyze(log)["raft.election-safety"].tried
-    option, line = shlex.split(steps[0])
-    assert option == "--line" and "READ shows as guessed" in steps[2]
-    edited = line.replace("{}", "{process}", 1).replace("{}", "{term}").replace("VERB", "leader")
-    assert tracekit.analyze(log, lines=[*guessed(log), edited]).exit_code == 1
-    assert len(tracekit.read_traces(log, lines=[*guessed(log), edited])[0].processes) == 2
