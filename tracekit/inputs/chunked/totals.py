@@ -89,7 +89,9 @@ class Totals:
         matched_earlier = [note for note in unmatched if note not in self.unmatched]
         notes = tuple(note for note in account.notes if note not in matched_earlier)
         accounts = tuple(
-            replace(one, notes=notes) if one.source == account.source else one
+            replace(one, notes=notes, proposal=account.proposal)
+            if one.source == account.source
+            else one
             for one in self.accounts
         )
 

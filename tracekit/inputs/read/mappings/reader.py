@@ -28,6 +28,7 @@ from tracekit.inputs.read.mappings.account import (
     only_calls,
     require_events,
 )
+from tracekit.inputs.read.mappings.documented_names import is_documented
 from tracekit.inputs.read.mappings.events.building import build_trace
 from tracekit.inputs.read.mappings.events.channels import LISTED, complete_channels
 from tracekit.inputs.read.mappings.events.column_reader import (
@@ -129,7 +130,13 @@ def read_with(
         trace = close_account(
             _apply(path, guesses, table, rejects, test_headers), table, mapping, rejects
         )
-    return _as_proposed(trace, mapping, path) if mapping.path == UNSAVED else trace
+    if mapping.path != UNSAVED:
+        return trace
+    # One chunk with other names makes a proposal of all that follow.
+    memory = guesses.scope.memory
+    was_documented = memory.get("is_documented", guesses.scope.is_start)
+    memory["is_documented"] = was_documented and is_documented(mapping, table)
+    return trace if memory["is_documented"] else _as_proposed(trace, mapping, path)
 
 
 def _as_proposed(trace: Trace, draft: MappingFile, path: Path) -> Trace:
