@@ -11,9 +11,11 @@ import numpy as np
 from tracekit.base.spelling import letters_of, split_words
 from tracekit.english.labels import BEFORE_ID, KIND_NAMES, OTHER_MOMENT
 from tracekit.english.lists import WORDS
+from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.parse.json.steps import KIND, split_variants
 from tracekit.inputs.parse.times.looks import COLUMNS, DATES, NAME
 from tracekit.inputs.parse.values import label
-from tracekit.inputs.read.tables.records import RecordTable
+from tracekit.inputs.read.tables.records import SAMPLE, RecordTable, flatten
 
 UNITS = ("ns", "us", "ms", "s")
 MAX_KINDS = 200
@@ -75,10 +77,13 @@ def find_process(records: RecordTable) -> str | None:
 
 def find_kind(records: RecordTable, taken: Collection[str | None] = ()) -> str | None:
     """Returns the column of words that most likely says what happened in each row."""
+    if variants := list_variants(records):
+        return variants[-1]
     ranks = {}
     for name in _list_filled(records, 0.8):
         is_level = _rank(name, WORDS["columns"]["level"].split()) < UNNAMED
-        if name in taken or is_level:
+        is_id = split_words(name)[-1:] == ["id"]
+        if name in taken or is_level or is_id:
             continue
         rank = _rank(name, KIND_NAMES)
         words = [label(cell) for cell in records.examples[name]]
@@ -94,6 +99,16 @@ def find_kind(records: RecordTable, taken: Collection[str | None] = ()) -> str |
             is_vague = kinds == 1 or not has_words
             ranks[name] = rank == UNNAMED, is_vague, rank, _count_layouts(records, name), name
     return min(ranks, key=ranks.__getitem__, default=None)
+
+
+def list_variants(records: RecordTable) -> list[str]:
+    """Returns the paths to the members' names that say what happened, the outermost first."""
+    if records.is_csv:
+        return []
+    texts = records.table.texts_at(np.arange(min(len(records.table), SAMPLE))).to_pylist()
+    rows = split_variants([row for text in texts if (row := parse_object(text.encode()))])
+    paths = {path for row in rows for path, _ in flatten(row) if path.endswith(KIND)}
+    return sorted(paths, key=len)
 
 
 def find_id(records: RecordTable, taken: Collection[str | None]) -> str | None:

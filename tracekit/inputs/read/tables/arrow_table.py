@@ -17,7 +17,7 @@ lazy import msgspec
 from tracekit.base.arrays import Int64, concat
 from tracekit.base.exact_json import EXACT
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.json.steps import EACH, Step, first_names, steps_of
+from tracekit.inputs.parse.json.steps import EACH, Step, enters_variant, first_names, steps_of
 from tracekit.inputs.parse.values import Values, spell_instants
 from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.inputs.read.tables.json_table import columns_in
@@ -69,6 +69,8 @@ class ArrowTable(LogTable):
     def _build(self, path: str) -> Values:
         table = self._records
         names = sorted(first_names([path]).intersection(self._names))
+        if not names and enters_variant(path):
+            names = self._names
         if not names:
             return Values.absent(len(self))
         if names == [path] and (values := self._hand_over(path)) is not None:

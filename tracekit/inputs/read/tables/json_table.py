@@ -7,8 +7,10 @@ from itertools import takewhile
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base import exact_json
 from tracekit.inputs.parse.json.paths import Extracted, Route, extract
-from tracekit.inputs.parse.json.steps import Step, steps_of
+from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.parse.json.steps import Step, enters_variant, follow, steps_of
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.inputs.read.tables.table import LogTable, Needs
@@ -57,7 +59,18 @@ class JsonTable(LogTable):
         missing = [path for path in missing if steps_of(path)[0].name in extracted.keys]
         if missing and matching(self.texts, r'"[{\[]').any():
             load_embedded(self, missing)
+        if variants := list(filter(enters_variant, routes)):
+            self._load_variants(variants)
         return extracted._replace(columns=[])
+
+    def _load_variants(self, paths: Sequence[str]) -> None:
+        """Parses each row, since the members on such paths have no fixed names."""
+        rows = [parse_object(text.encode()) for text in self.texts.to_pylist()]
+        for path in paths:
+            steps = steps_of(path)
+            cells = pa.array([exact_json.dumps(follow(row, steps)) for row in rows], pa.string())
+            if not self.columns[path].present.any():  # A member may really have such a name.
+                self.columns[path] = Values.of_json(cells, exact=path in self.needs.verbatim)
 
 
 def _routes(path: str) -> Iterator[Route]:

@@ -118,7 +118,7 @@ class RecordTable:
         else:
             texts = self.table.texts_at(self._positions[rows]).to_pylist()
             records = [parse_object(text.encode()) or {} for text in texts]
-        return [dict(_flatten(record)) for record in records]
+        return [dict(flatten(record)) for record in records]
 
     def list_filled(self, rows: Int64) -> list[str]:
         """Returns the paths of the columns that a sample of some records fills."""
@@ -156,11 +156,12 @@ class RecordTable:
         return spellings.get(letters_of(outer), outer) + name.removeprefix(outer)
 
 
-def _flatten(record: dict[str, Any], *outer: str) -> Iterator[tuple[str, Any]]:
+def flatten(record: dict[str, Any], *outer: str) -> Iterator[tuple[str, Any]]:
+    """Yields the filled cells of a record, each with its path."""
     for name, written in record.items():
         cell = parse_embedded(written, exact=True)
         if isinstance(cell, dict) and len(outer) < MAX_DEPTH:
-            yield from _flatten(cell, *outer, name)
+            yield from flatten(cell, *outer, name)
         elif cell is not None and cell not in EMPTY:
             yield ".".join([*outer, name]), cell
 
