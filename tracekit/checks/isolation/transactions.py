@@ -20,7 +20,7 @@ from tracekit.checks.isolation.tables import Ints, Relation, paired
 from tracekit.checks.rules.facts import expand_ranges
 from tracekit.execution import Execution
 from tracekit.history.empty_columns import is_empty
-from tracekit.history.models.responses import ACKNOWLEDGEMENTS, are_exceptions
+from tracekit.history.models.responses import ACKNOWLEDGEMENTS, UNMAP_RESULTS, are_exceptions
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, overlapping
 from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, numbers_of
@@ -204,7 +204,7 @@ class Transactions:
             names_other_value = stores & ~echoes & ~acknowledges
             if are_exceptions(names_other_value, stores & echoes):
                 why = "whose response names a different value than was written"
-                self.skip(plain[names_other_value], why, Why.CONTRADICTORY)
+                self.skip(plain[names_other_value], why, Why.CONTRADICTORY, UNMAP_RESULTS)
         return np.where(by_response, response, argument)
 
     def _read_versions(self, items: Mapping[str, Column], members: Ints) -> Int64 | None:

@@ -16,6 +16,8 @@ from tracekit.history.models.values import ABSENT, Values
 
 ACKNOWLEDGEMENTS = ("true", '"ok"', '"OK"', '"Ok"', "ok", "OK", '"STORED"', '"success"')
 """Responses that say no more than the outcome does."""
+UNMAP_RESULTS = "if writes return something else, such as the old value, map only reads' results"
+"""What to do about a response that does not fit its write. The log may well be right."""
 
 
 def all_repeat(calls: Bool, given: Int64, returned: Int64) -> bool:

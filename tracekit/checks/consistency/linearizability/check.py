@@ -55,6 +55,7 @@ from tracekit.checks.consistency.missing_starts import BY_CLIENT_ORDER, judge_wi
 from tracekit.checks.consistency.subhistories import Subhistories, of_keys, split_by_key
 from tracekit.execution import Budget, Execution, Interrupted, Options
 from tracekit.history.models import ANY, has_known_call, why_none
+from tracekit.history.models.responses import UNMAP_RESULTS
 from tracekit.history.operations import MISMATCH, Operations, Outcome, out_of_turn
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.provenance.guesses import Alternative, Guess
@@ -62,6 +63,7 @@ from tracekit.trace.schema import Kind
 
 MAX_LISTED = 20
 """How many undecided keys are described."""
+MISFIT = "whose response does not match the value that was to be written"
 
 # How many violations get a picture, and the budget for finding the order in each picture.
 MAX_PICTURES = 8
@@ -198,7 +200,8 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
             share = f"{int(keys.sum())} of {count(key_count, 'key')}"
             first = history.event(operations[0])
             why = f"{share} undecided because of {subject} (first: {first})"
-            reasons.append(Statement(code, why))
+            facts = {"step": UNMAP_RESULTS} if what == MISFIT else {}
+            reasons.append(Statement(code, why, **facts))
     return _Unclear(undecided, tuple(reasons), tuple(excuses))
 
 
@@ -221,8 +224,7 @@ def _classify_unclear(subhistories: Subhistories) -> Iterator[tuple[Int64, Why, 
 
     yield np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, _what_is_doubtful(operations)
 
-    clause = "whose response does not match the value that was to be written"
-    yield actions.contradictory, Why.CONTRADICTORY, clause
+    yield actions.contradictory, Why.CONTRADICTORY, MISFIT
 
     clause = "that the model does not support, or whose values it cannot read"
     yield difference(actions.malformed, actions.contradictory), Why.UNSUPPORTED, clause
