@@ -76,11 +76,7 @@ def post(received_at):
 @pytest.mark.slow
 def test_the_options_say_which_of_two_subjects_is_meant(tmp_path):
     files = {"post.log": post(received_at=1)}
-    unasked = analyze(tmp_path, files)
-    assert (
-        unasked.exit_code == 3
-        and "clock.lamport is violated" in unasked["consistency.linearizable"].reasons[0]
-    )
+    assert analyze(tmp_path, files)["clock.lamport"].verdict == "violated"
     assert analyze(tmp_path, files, checks="clock.lamport").exit_code == 1
     assert analyze(tmp_path, {"post.log": post(received_at=6)}, checks="clock.*").exit_code == 0
     assert analyze(tmp_path, files, model="queue")["consistency.linearizable"].verdict == "holds"

@@ -25,8 +25,9 @@ def test_adding_server_logs_does_not_hide_a_violation(name, tmp_path):
         else "2026-03-04 10:00:00"
     )
     servers = [f"{day},{100 + k} INFO {text}" for k, text in enumerate(SERVERS)]
-    assert analyze(tmp_path, {"run.log": lines}).exit_code == 1
-    assert analyze(tmp_path, {"run.log": lines, "cluster.log": servers}).exit_code == 1
+    model = "bag" if name.startswith("job") else None
+    assert analyze(tmp_path, {"run.log": lines}, model=model).exit_code == 1
+    assert analyze(tmp_path, {"run.log": lines, "cluster.log": servers}, model=model).exit_code == 1
 
 
 @pytest.mark.sweep(slow=2)

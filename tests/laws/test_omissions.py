@@ -29,9 +29,11 @@ NAMING = {
 @pytest.mark.parametrize("name", PROSE)
 def test_a_call_an_entry_a_vote_or_a_clock_that_is_left_out_prevents_a_pass(name, tmp_path):
     lines = planted(name)
-    assert analyze(tmp_path, {"run.log": [*lines, like(lines[-1], "shutting down")]}).exit_code == 0
+    model = "bag" if name.startswith("job") else None
+    harmless = like(lines[-1], "shutting down")
+    assert analyze(tmp_path, {"run.log": [*lines, harmless]}, model=model).exit_code == 0
     for message in ALWAYS.values():
-        result = analyze(tmp_path, {"run.log": [*lines, like(lines[-1], message)]})
+        result = analyze(tmp_path, {"run.log": [*lines, like(lines[-1], message)]}, model=model)
         is_left_out = result.trace.accounts[0].not_understood > 0
         assert result.exit_code != 0 or not is_left_out, message
 

@@ -78,13 +78,18 @@ class Settings:
 
     @property
     def subjects(self) -> set[str]:
-        """What a draft should look for: the named checks' families, or else the model's subject."""
-        if patterns := set(self.check) - {PROGRESS}:
-            return {pattern.partition(".")[0] for pattern in patterns}
+        """What a draft should look for: the named checks' families, or else the model's subject.
+
+        Only a model can ask for a queue, since a queue has the same checks as a store.
+        """
+        families = {pattern.partition(".")[0] for pattern in set(self.check) - {PROGRESS}}
         if not self.model:
-            return {EXPECTS_STORE} if self.expect else set()
+            return families or ({EXPECTS_STORE} if self.expect else set())
         name = self.model.partition(":")[0] if isinstance(self.model, str) else ""
-        return {"queue"} if name in QUEUE_MODELS else {"calls", "isolation"}
+        if name in QUEUE_MODELS:
+            return families | {"queue"}
+        may_be_queue = name == "priority-queue" or not name or name.endswith(".py")
+        return (families or {"calls", "isolation"}) | ({"queue"} if may_be_queue else set())
 
     def as_written(self) -> dict[str, Any]:
         """Returns the fields as saved states spell them."""

@@ -51,7 +51,7 @@ def test_a_queue_keeps_its_ack_call(tmp_path, response):
         f"c1,{f}-{phase},m1" for f in ("enqueue", "dequeue", "ack") for phase in ("start", response)
     ]
     (tmp_path / "queue.csv").write_text("\n".join(["client,event,value", *rows, ""]))
-    text = draft([tmp_path / "queue.csv"]).text
+    text = draft([tmp_path / "queue.csv"], ["queue"]).text
     assert 'ack-start = "ack"' in text and 'ack-start = "invoke"' in text
     assert f'ack-{response} = "ack"' in text and f'ack-{response} = "ok"' in text
 

@@ -13,6 +13,9 @@ BANK = Path(__file__).parents[3] / "cases" / "control-snapshot-in-cents" / "bank
 
 def check(folder, text):
     lines = [f"08:{k // 60:02}:{k % 60:02} {line}" for k, line in enumerate(text.split("/"))]
+    if "enqueued" in text or "generated id" in text:
+        model = "bag" if "enqueued" in text else "unique-ids"
+        return analyze(folder, {"run.log": lines}, model=model)
     return analyze(folder, {"run.log": lines})
 
 

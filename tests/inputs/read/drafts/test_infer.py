@@ -14,7 +14,7 @@ from tests.inputs.read.fuzz import damaged
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.errors import TracekitError
-from tracekit.execution import Execution
+from tracekit.execution import Execution, Options
 from tracekit.inputs.read.drafts.infer import draft
 from tracekit.inputs.read.mappings.reader import read_mapped
 from tracekit.inputs.whole.one_file import read_traces
@@ -384,6 +384,14 @@ LINEARIZABLE = "consistency.linearizable"
 ELECTION = "raft.election-safety"
 EXCLUSION = "lock.mutual-exclusion"
 DELIVERY = "channel.delivery"
+MODELS = {
+    QUEUE: "queue",
+    TASKS: "bag",
+    TICKETS: "unique-ids",
+    BROKER.replace("{kept}", "2"): "bag",
+    BROKER.replace("confirmed,bills,{kept}", "closed,bills,"): "bag",
+}
+"""The logs that are drafted only if a model asks for it."""
 
 
 @pytest.mark.slow
@@ -442,12 +450,13 @@ def test_a_draft_leads_to_the_right_verdict(
 ) -> None:
     path = tmp_path / "some.log"
     path.write_text(log)
-    found = draft([path])
+    model = MODELS.get(log)
+    found = draft([path], ["queue"] if model else [])
     lines = len(list(filter(None, log.splitlines()))) - ("[csv]" in found.text)
     assert kind in found.kind and found.total >= lines and found.understood >= 0.6 * found.total
     (tmp_path / "some.toml").write_text(found.text)
     (trace,) = read_mapped(path, tmp_path / "some.toml")
-    (result,) = analyze(Execution(trace), check=[check]).required
+    (result,) = analyze(Execution(trace, Options(model=model)), check=[check]).required
     assert result.verdict == "violated", found.text
 
 
@@ -500,9 +509,15 @@ def test_a_draft_leads_to_the_right_verdict(
 )
 def test_a_draft_raises_no_alarm_over_what_a_log_does_not_say(tmp_path: Path, log: str) -> None:
     (tmp_path / "some.log").write_text(log)
-    (tmp_path / "some.toml").write_text(draft([tmp_path / "some.log"]).text)
+    model = MODELS.get(log)
+    about = ["queue"] if model else []
+    (tmp_path / "some.toml").write_text(draft([tmp_path / "some.log"], about).text)
     (trace,) = read_mapped(tmp_path / "some.log", tmp_path / "some.toml")
-    assert not [c.check for c in analyze(Execution(trace)).required if c.verdict == "violated"]
+    assert not [
+        c.check
+        for c in analyze(Execution(trace, Options(model=model))).required
+        if c.verdict == "violated"
+    ]
 
 
 @pytest.mark.slow

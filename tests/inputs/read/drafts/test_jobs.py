@@ -44,4 +44,4 @@ def test_a_task_that_is_received_again_is_accused_only_if_both_attempts_end(tmp_
 def test_a_count_is_not_an_id_that_was_issued_twice(tmp_path: Path, period, verdict) -> None:
     lines = (f"2026-04-07 10:00:{n:02} INFO n1 allocated id {n % period}\n" for n in range(12))
     (tmp_path / "a.log").write_text("".join(lines))
-    assert analyze(tmp_path / "a.log").verdict == verdict
+    assert analyze(tmp_path / "a.log", model="unique-ids").verdict == verdict

@@ -82,10 +82,11 @@ def spellings(parsed):
 
 @cache
 def effect(how, text):
-    if how == "log":
+    if how in ("log", "queue_log"):
         try:
             log = text.replace(" / ", "\n").encode() + b"\n"
-            return "\n".join(_choose_layout([Path("log")], [log], ()).write(()).lines)
+            about = ["queue"] if how == "queue_log" else []
+            return "\n".join(_choose_layout([Path("log")], [log], about).write(()).lines)
         except TracekitError:
             return "nothing"
     sentence = Sentence(text, tuple(tokenize(text)), ())

@@ -19,7 +19,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import isin
+from tracekit.base.arrays import Bool, isin
 from tracekit.base.spelling import split_words
 from tracekit.base.words import clean
 from tracekit.english.labels import CLIENT
@@ -150,6 +150,7 @@ class _Trial:
         columns = mapped_columns(log.table, mapping.operation or mapping.events[0])
         self.targets = set(columns)
         self.rows = range(len(kept))
+        self.kept = kept
         self.of = defaultdict[str, Strings](
             lambda: [None] * len(kept), {t: cells(v) for t, v in columns.items()}
         )
@@ -185,13 +186,14 @@ class _Trial:
                 *self.outcomes(),
                 *self.keys(),
                 *self.values(),
+                *self.copies(),
                 *self.statements(),
             )
         elif target := next((target for target in OBJECTS if self.events(target)), None):
             yield from (*self.processes(), *self.scopes(target), *self.locks(), *self.leases())
         elif not any("." in target for target in self.targets):
             yield from self.messages()
-        yield from (*self.clocks(), *self.containers())
+        yield from self.clocks()
 
     def sources(self, target: str) -> list[str]:
         return [
@@ -553,6 +555,39 @@ class _Trial:
                     "Which columns hold the values?",
                 )
 
+    def copies(self) -> Iterator[OpenQuestion]:
+        """Lines that only ever repeat the writes of other processes may be their replication.
+
+        As writes, they would explain any read of their replica.
+        """
+        for column, templates in self.mapping.layout.templates.items():
+            writes = [template for template in templates if template.meaning == "write ok"]
+            if len(writes) < 2:
+                continue
+            texts = self.log.table.column(column).take(self.kept).texts().fill_null("")
+            rows = {template.text: template.expression.found_in(texts) for template in writes}
+            repeating = [text for text in rows if self._repeat_other_writes(rows[text])]
+            if repeating:
+                # If every write is replicated, the originals seem to repeat too. They come first.
+                text = max(repeating, key=lambda text: int(rows[text].argmax()))
+                question = (
+                    f"Do lines like `{text}` only replicate the writes of other processes? "
+                    "If so, ignore them."
+                )
+                yield from (OpenQuestion(sort, "f", question) for sort in BOTH)
+
+    def _repeat_other_writes(self, rows: Bool) -> bool:
+        """Whether each write in some rows has the key and value of another process's elsewhere."""
+        writers = defaultdict[object, set[str | None]](set)
+        suspects = []
+        for k in self.succeeded("write"):
+            update = self.of["key"][k], self.value(k, "argument")
+            if rows[k]:
+                suspects.append((update, self.of["process"][k]))
+            else:
+                writers[update].add(self.of["process"][k])
+        return bool(suspects) and all(writers[update] - {process} for update, process in suspects)
+
     def processes(self) -> Iterator[OpenQuestion]:
         """A single process trivially agrees with itself.
 
@@ -652,26 +687,6 @@ class _Trial:
         """Whether each call has a logical clock that is above its process's previous one."""
         has_clocks = all(self.of[target][k] for k in self.events("f"))
         return has_clocks and min(self.steps(target), default=1) > 0
-
-    def containers(self) -> Iterator[OpenQuestion]:
-        """Both queues and stacks have push and pop."""
-        texts = [template.text.lower() for template in self.log.templates]
-        is_queue = any(
-            any_of("@queued").search(re.sub(r"\bpush", "", text))
-            for text in (*texts, *self.log.paths)
-        )
-        if (
-            self.where("f", "enqueue")
-            and not is_queue
-            and any(re.search(r"\bpop\b", text) for text in texts)
-        ):
-            for sort in BOTH:
-                yield OpenQuestion(
-                    sort,
-                    "f",
-                    'Is this a queue? If it is a stack, give the templates the meanings "push" '
-                    'and "pop".',
-                )
 
     def messages(self) -> Iterator[OpenQuestion]:
         """A log is seldom only about its clocks and the delivery of messages."""

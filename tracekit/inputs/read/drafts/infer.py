@@ -27,6 +27,7 @@ from tracekit.inputs.open.text import first_line, is_binary, read_start, read_te
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.documents import arrays_in
 from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.parse.json.steps import split_variants
 from tracekit.inputs.parse.lines import all_lines, offsets_of
 from tracekit.inputs.parse.runners.headers import announces_test, strip_headers
 from tracekit.inputs.parse.values import Values
@@ -470,6 +471,7 @@ def _with_layout(
         file=file,
         text=data[: 1 << 20].decode("utf-8", "replace"),
         is_table=layout.kind != "text" and not layout.columns,
+        may_be_queue="queue" in about,
     )
     return Writer(log, top, written, about, partial(_unmatched, data, table, layout), arrays)
 
@@ -542,7 +544,9 @@ def _layouts(path: Path, lines: Sequence[str]) -> Iterator[tuple[list[str], list
         texts = table.texts[:SAMPLE].to_pylist()
         objects = [row for text in texts if isinstance(row := _json(text), dict)]
         if objects:
-            paths = list(dict.fromkeys(path for row in objects for path in _paths(row)))
+            paths = list(
+                dict.fromkeys(path for row in split_variants(objects) for path in _paths(row))
+            )
             yield [], paths[:PATHS]
             return
     if max(map(len, lines)) > MAX_LINE:

@@ -126,6 +126,8 @@ class LogColumns:
     one_recorder: whether line order is to count as event order.
     is_table: whether the log has named its own columns, as CSV with a header and JSON do.
     label: the column that the templates match, if it has a table's kinds of rows and no sentences.
+    may_be_queue: whether the user has asked for a queue or for unique ids. Any program sends,
+        receives and generates things, so neither is guessed otherwise.
     """
 
     _: KW_ONLY
@@ -141,6 +143,7 @@ class LogColumns:
     one_recorder: bool = False
     is_table: bool = False
     label: str = ""
+    may_be_queue: bool = False
 
     def select(self, rows: Bool) -> LogColumns:
         """Returns some rows as a log of their own."""
@@ -153,6 +156,7 @@ class LogColumns:
             file=self.file,
             text=self.text,
             is_table=self.is_table,
+            may_be_queue=self.may_be_queue,
         )
 
     def present(self, path: str | None) -> Bool:

@@ -377,7 +377,7 @@ SUBJECTS = (
     ),
     Subject("queues", "partition", readers.read_partition, partial(_events, protocols.partitions)),
     Subject(CALLS, "isolation", call_readers.read_statement, calls.statements),
-    Subject(CALLS, HISTORY, None, calls.calls, coexists=True),
+    Subject(CALLS, f"{HISTORY} queue", None, calls.calls, coexists=True),
     Subject("replicas", "consistency", None, partial(_events, protocols.replicas)),
     Subject(
         "leaders",
@@ -413,7 +413,7 @@ SUBJECTS = (
         readers.read_broadcast,
         partial(_events, protocols.broadcasts),
     ),
-    Subject("queues", "consistency queue", readers.read_queue, calls.queue),
+    Subject("queues", "queue", readers.read_queue, calls.queue),
     Subject("queues", "lock", readers.read_job, partial(_events, protocols.jobs)),
     Subject(CALLS, HISTORY, call_readers.read_call, calls.calls, coexists=True),
     Subject(
