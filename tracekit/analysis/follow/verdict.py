@@ -34,6 +34,7 @@ from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict, Violation
+from tracekit.trace.provenance.accounts import proposals_of
 from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
 
@@ -48,12 +49,29 @@ def final_result(checker: Checker, stalls: StallWatch, is_cut_short: bool) -> Ru
         log.state.handle(Event.GAP_POSSIBLE)
     unused = list(find_unused_templates(logs, checker.config))
     result = stalls.conclude(_judge_rest(checker, is_cut_short))
+    if result.proposals:
+        result = _with_kinds(result, logs)
     if unused:
         add_lines(unused[0].error, result.log_summary, result.stall)
     is_complete = checker.settings.complete or any(
         declares_all(log.sample) for log in logs if log.summary
     )
     return weigh_or_raise(result, unused, is_complete)
+
+
+def _with_kinds(result: RunResult, logs: Sequence[FollowedLog]) -> RunResult:
+    """Lists the kinds of rows in each proposal, from the start of the logs that it has read."""
+    from tracekit.inputs.whole.row_kinds.proposing import propose
+
+    filled = {}
+    for bare in result.proposals:
+        own = (log for log in logs if log.summary and bare in proposals_of(log.sample.accounts))
+        filled[bare.text] = propose(bare, [log.file for log in own if log.file])
+    accounts = tuple(
+        replace(one, proposal=filled[one.proposal.text]) if one.proposal else one
+        for one in result.trace.accounts
+    )
+    return replace(result, trace=replace(result.trace, accounts=accounts))
 
 
 def _judge_rest(checker: Checker, is_cut_short: bool) -> RunResult:

@@ -22,6 +22,7 @@ OPEN = "VERB"
 """The meaning of a kind of row that the user has to fill in."""
 IGNORED = "ignore"
 LABEL = "PROPOSED"
+EVERY_ROW = "* => "
 INDENT = 14
 SHOWN_KINDS = 12
 MIN_STEM = 3
@@ -84,7 +85,12 @@ class Proposal:
         first, *more = wrapped(clean(self.summary or self.name), width - INDENT)
         lines = [f"{LABEL:<{INDENT}}{first}", *(margin + line for line in more)]
         if self.shared:
-            lines.append(clean(f"{margin}* => {self.shared}"))
+            first, *more = wrapped(clean(self.shared), width - INDENT - len(EVERY_ROW))
+            lines.append(margin + EVERY_ROW + first)
+            lines += [margin + " " * len(EVERY_ROW) + line for line in more]
+        if not self.kinds:  # The logs could not be read again, so the mapping has to speak.
+            written = (line for line in self.text.splitlines() if line[:1] not in ("", "#"))
+            lines += [clean(margin + line) for line in written]
 
         shown = self.kinds if in_full else self.kinds[:SHOWN_KINDS]
         lines += _lay_out_kinds(shown, width)

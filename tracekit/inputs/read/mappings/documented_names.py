@@ -107,7 +107,8 @@ def _is_plain(draft: MappingFile) -> bool:
     layout = draft.layout
     has_own_names = layout.kind in ("csv", "jsonl") and not (layout.columns or layout.corrections)
     drops_cells = layout.filters or layout.absent - NIL
-    has_doubts = draft.doubted or draft.rivals or draft.suspicions
+    asks = draft.other_readings or draft.run.unsure or draft.run.unread
+    has_doubts = asks or draft.rivals or draft.suspicions
     concludes = draft.processes or draft.one_recorder or draft.run.marks.counts_from_zero
     units = {source.unit or "ns" for source in draft.sources if source.target in TIMES.values()}
     return has_own_names and len(units) <= 1 and not (drops_cells or has_doubts or concludes)

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
+from itertools import chain
 from pathlib import Path
 
 import numpy as np
@@ -43,6 +44,7 @@ from tracekit.inputs.read.records.roles import (
     find_kind,
     find_process,
     list_times,
+    list_variants,
     names_kind,
     names_own_time,
     unit_of,
@@ -178,9 +180,11 @@ class TableSample:
             for kind, rows in _group(records, self.kind, np.flatnonzero(records.is_record)):
                 by_kind.setdefault(kind, []).append((records, rows))
         free = [name for name in self._columns if name not in self._fields.values()]
+        outer_variants = list_variants(self.largest)[-2:-1]  # as in {"Start": {"Append": ...}}
         for kind, parts in by_kind.items():
             condition = [(self.kind, kind)] if self.kind else []
-            divider = next((name for name in free if self._divides(name, kind, parts)), "")
+            telling = (name for name in free if self._divides(name, kind, parts))
+            divider = next(chain(outer_variants, telling), "")
             for records, rows in parts:
                 for variant, own in _group(records, divider, rows):
                     conditions = [*condition, (divider, variant)] if divider else condition
