@@ -14,7 +14,7 @@ from tracekit.inputs.lines.files import choose_logs
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.recognize.unread.tables import TableSample, sample_tables
 from tracekit.inputs.recognize.unread.texts import Entry, TextSample
-from tracekit.trace.provenance.proposals import OPEN, SHOWN_KINDS, Proposal, name_mapping
+from tracekit.trace.provenance.proposals import OPEN, SHOWN_KINDS, Proposal, RowKind, name_mapping
 
 HELP_WIDTH = 91
 """An error's labels take the rest of a line."""
@@ -70,7 +70,7 @@ def propose_for_texts(texts: TextSample) -> Proposal | None:
         text="\n".join([FILL_TEXT + FILL_REST, "[lines]", *lines, ""]),
         summary=f"{count(len(texts.entries), 'kind')} of line in {texts.size}",
         kinds=tuple(entry.kind for entry in texts.entries),
-        remarks=texts.remarks,
+        remarks=(*texts.remarks, *_suggest_queue([entry.kind for entry in texts.entries])),
     )
 
 
@@ -88,8 +88,13 @@ def _propose_for_tables(tables: TableSample, files: Sequence[Path]) -> Proposal:
         summary=f"{count(len(kinds), 'kind')} of row in {tables.size}",
         shared=tables.shared,
         kinds=kinds,
-        remarks=(*tables.remarks, *filter(None, [tables.suggest_per()])),
+        remarks=(*tables.remarks, *_suggest_queue(kinds), *filter(None, [tables.suggest_per()])),
     )
+
+
+def _suggest_queue(kinds: Sequence[RowKind]) -> list[str]:
+    has_dequeue = any("dequeue" in kind.rows.lower() for kind in kinds)
+    return ["If this is a queue, add --model queue to get a guess."] if has_dequeue else []
 
 
 def _write_entry(template: str, *, is_open: bool) -> str:

@@ -222,6 +222,7 @@ def _find_questions(
                 start = entry.template if entry else first_words(quote[1])
                 saved = saved.replace(inline(quote[1])[1:-1], inline(start)[1:-1])
                 wording = wording[: quote.start()] + ("" if entry else f": `{start}`")
+            entry = entry or _find_named(wording, entries)
             if isinstance(reading, dict):
                 doubt = "" if reading["if"] == "that matters" else f", so perhaps {reading['if']}"
                 wording = "" if "then" in reading else f"{wording}{doubt}."
@@ -252,6 +253,17 @@ def _find_quoted(quote: str, sample: Sample, entries: Sequence[Entry]) -> Entry 
     position = sample.data.find(quote.removesuffix("…").encode())
     line = sample.data.count(b"\n", 0, position) + 1
     return next((entry for entry in entries if position >= 0 and line in entry.lines), None)
+
+
+def _find_named(question: str, entries: Sequence[Entry]) -> Entry | None:
+    """Returns the first entry whose label or message a question names in backticks."""
+    for name in re.findall(r"`([^`]+)`", question):
+        words = re.escape(re.sub(r"\{[^{}]*\}", "{}", name))
+        for entry in entries:
+            template = re.sub(r"\{[^{}]*\}", "{}", entry.template.replace('"', ""))
+            if re.search(f"[= ]{words}(?: |$)", f" {template}"):
+                return entry
+    return None
 
 
 def _tidy(text: str) -> str:
