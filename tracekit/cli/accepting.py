@@ -81,7 +81,7 @@ def _describe_saved(names: Sequence[str], config: Config) -> str:
     options = shell.quoted(
         *(word for name in names for word in ("--from", shell.as_argument(name)))
     )
-    text = f"{', '.join(names)}. From now on, and in CI, replace {' and '.join(replaced)} with:"
+    text = f"{', '.join(names)}. To use it from now on, replace {' and '.join(replaced)} with:"
     return labelled_block("SAVED", [text, clean(options)], width(), to_paste={clean(options)})
 
 

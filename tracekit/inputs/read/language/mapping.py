@@ -318,7 +318,7 @@ def title_of(path: Path) -> str:
     """Returns what advice calls the mapping in a file."""
     if path == Path(OPTION):
         return "a mapping with these [lines]"
-    return "the guess (`tracekit convert --infer` saves it)" if path == UNSAVED else path.name
+    return "the mapping that --accept saves" if path == UNSAVED else path.name
 
 
 def at(path: Path, line: int, text: str) -> str:
