@@ -8,6 +8,7 @@ from tracekit.base.statements import facts_of
 from tracekit.base.words import Style, listed
 from tracekit.report.finding import LABEL
 from tracekit.results import Verdict
+from tracekit.trace.provenance.accounts import IN_DOUBT, Account
 
 TENTATIVE = {"VIOLATED": "SUSPECTED", "HOLDS": "WOULD HOLD"}
 CONVERTED = (
@@ -26,10 +27,7 @@ def without_proposed(result: RunResult) -> RunResult:
     """Leaves out what the screen of a proposal already says."""
     if not result.proposals:
         return result
-    accounts = tuple(
-        replace(account, templates=(), notes=()) if account.proposal else account
-        for account in result.trace.accounts
-    )
+    accounts = tuple(map(_without_templates, result.trace.accounts))
     checks = tuple(
         replace(check, violations=tuple(replace(one, guess="") for one in check.violations))
         for check in result.checks
@@ -37,6 +35,13 @@ def without_proposed(result: RunResult) -> RunResult:
     rests_on = tuple(one for one in result.rests_on if "drafted" not in facts_of(one))
     trace = replace(result.trace, accounts=accounts)
     return replace(result, trace=trace, checks=checks, rests_on=rests_on)
+
+
+def _without_templates(account: Account) -> Account:
+    if not account.proposal:
+        return account
+    notes = tuple(note for note in account.notes if not note.startswith(IN_DOUBT))
+    return replace(account, templates=(), notes=notes)
 
 
 def without_verdict_colors(style: Style) -> Style:

@@ -1,6 +1,5 @@
 """Says which of a draft's guesses a violation rests on."""
 
-import re
 from collections.abc import Callable
 
 from tracekit.analysis.verdicts.draft_suspicions import (
@@ -9,14 +8,12 @@ from tracekit.analysis.verdicts.draft_suspicions import (
     list_labels,
     list_rows,
 )
-from tracekit.inputs.lines.files import LogFiles
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.drafts.line_shapes import is_sentence, template_of
 from tracekit.inputs.read.language.corrections import in_own_columns, spell_source
 from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING, apply_templates
 from tracekit.results import Violation
-from tracekit.trace.provenance.accounts import DRAFTED, Shape, proposals_of
+from tracekit.trace.provenance.accounts import proposals_of
 from tracekit.trace.trace import Trace
 
 AS_RECORDED = {"argument": "value", "answer": "value", "outcome": "f"}
@@ -58,34 +55,3 @@ def _describe_label(label: str, draft: MappingFile) -> str | None:
         meanings = apply_templates(templates, Values.constant(label, 1))[MEANING].labels
     meant = " ".join(map(str, meanings))
     return f"`{label}` means {meant}" if meant else None
-
-
-def templates_for_other_lines(trace: Trace) -> dict[str, str]:
-    """Returns, by place, a template for each shape of sentences that a draft did not understand."""
-    shapes = _shapes(trace)
-    # An example may lack the start of its line, which names the process.
-    lines = LogFiles(trace).quote(shape.place for shape in shapes)
-    templates = {}
-    for shape in shapes:
-        line = lines.get(shape.place, shape.example)
-        if is_sentence(line) and (template := template_of(_mask_processes(line, trace))):
-            templates[shape.place] = template
-    return templates
-
-
-def _shapes(trace: Trace) -> list[Shape]:
-    return [
-        shape for account in trace.accounts if account.reader == DRAFTED for shape in account.shapes
-    ]
-
-
-def _mask_processes(line: str, trace: Trace) -> str:
-    """Makes each process one value, as in the guessed lines.
-
-    ``S{}`` would give S1 a second name.
-    """
-    for name in trace.processes:
-        written = f"[{name}]" if " " in name else name
-        if written in line and not name.isdecimal():
-            line = re.sub(rf"(?<!\w){re.escape(written)}(?!\w)", "0", line)
-    return line

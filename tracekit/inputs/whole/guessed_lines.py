@@ -22,7 +22,7 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.recognize.choice import ByLines
 from tracekit.inputs.whole.one_file import read_file
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.provenance.accounts import joint_uses
+from tracekit.trace.provenance.accounts import IN_DOUBT, joint_uses
 from tracekit.trace.provenance.guesses import PASS, guesses_among
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import LABEL, OUTCOME_WORD, Trace
@@ -80,9 +80,7 @@ def _list_doubts(run: Trace) -> list[str]:
         doubts += [other.evidence for other in others if "mapping" in guess.facts]
     shapes = (shape for account in run.accounts for shape in account.shapes)
     doubts += [f"{shape.place} was not understood" for shape in shapes if shape.fields]
-    return [f"still in doubt with these templates: {one}" for one in dict.fromkeys(doubts)][
-        :MAX_DOUBTS
-    ]
+    return [f"{IN_DOUBT}: {one}" for one in dict.fromkeys(doubts)][:MAX_DOUBTS]
 
 
 def read_if_small(logs: Sequence[Path]) -> bytes | None:
