@@ -105,7 +105,7 @@ def test_a_guess_decides_only_once_it_is_accepted(case, tmp_path, monkeypatch):
         assert code == accepted_code
         return
 
-    assert_undecided(code if len(runs) == 1 else 3, proposed or runs)
+    assert_undecided(code if len(runs) == 1 else 3, proposed)
     for run, accepted in zip(runs, accepted_runs, strict=True):
         assert run.get("verdict_if_accepted", run.get("verdict")) == accepted.get("verdict")
     if accepted_code not in (0, 1):

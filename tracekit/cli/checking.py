@@ -181,11 +181,11 @@ class _Output:
         return outcome.exit_code
 
     def _list_proposals(self, unchecked: UncheckedLogs | None) -> list[tuple[Proposal, Files]]:
-        """Returns the proposals that have been shown, each with the files of its first run."""
+        """Returns the proposals that have been shown, each with the files to try it on."""
         proposals: dict[Proposal, Sequence[str]] = {}
         for run in self.runs:
             for proposal in () if self._is_fruitless(run) else run.result.proposals:
-                proposals.setdefault(proposal, run.files)
+                proposals.setdefault(proposal, [*run.files, *self.inputs.skipped])
         for proposal in unchecked.proposals if unchecked else ():
             proposals.setdefault(proposal, list(self.sources.paths))
         for path, error in self.inputs.errors.items():

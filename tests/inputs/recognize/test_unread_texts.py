@@ -290,3 +290,9 @@ def test_a_dump_gets_no_template(tmp_path, name):
 
 def test_a_line_of_keys_and_numbers_gets_a_template(tmp_path):
     assert suggest(tmp_path, ["oven=1 heat=200"]) == ["oven={} heat={} => VERB"]
+
+
+def test_a_line_with_one_word_besides_its_values_is_listed(tmp_path):
+    lines = (f"[p{n % 3} @ L{n}] <- bob #{n} 'hi {n}' (stamped {n})\n" for n in range(30))
+    (tmp_path / "chat.txt").write_text("".join(lines))
+    assert [kind.count for kind in propose_unread([tmp_path / "chat.txt"]).kinds] == [30]

@@ -23,7 +23,8 @@ BEGINNINGS = {
     "the tests share their servers": Key.SHARED_SERVERS,
 }
 FROM_DRAFT = (
-    r"the (?:draft|guess) \(`tracekit convert --infer` saves it\) \(un(?:sure|read)\.[\w.]+\): "
+    r"the (?:(?:draft|guess) \(`tracekit convert --infer` saves it\)|mapping that --accept saves) "
+    r"\(un(?:sure|read)\.[\w.]+\): "
 )
 """This begins a question from a draft that the user has never seen."""
 

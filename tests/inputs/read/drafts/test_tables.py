@@ -268,3 +268,16 @@ def test_another_array_is_named_and_blocks_a_pass_if_it_looks_like_evidence(name
     got, output = run(capsys, save({"events": CLOCKS, name: [{"node": "a", "size": 1}]}))
     assert got == code
     assert f"unused array: {name}" in output
+
+
+@pytest.mark.usefixtures("in_own_folder")
+def test_an_unused_flag_may_say_that_a_cas_failed():
+    Path("calls.csv").write_text(
+        "client,op,key,expected,value,swapped,start_ms,end_ms\n"
+        "c1,write,x,,1,,10,11\n"
+        "c1,cas,x,1,2,true,20,21\n"
+        "c2,cas,x,1,3,false,30,31\n"
+        "c2,read,x,,2,,40,41\n"
+    )
+    result = tracekit.analyze("calls.csv")
+    assert result.exit_code == 3 and "Does `swapped` say whether a cas succeeded?" in str(result)

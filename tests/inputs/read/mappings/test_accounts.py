@@ -278,3 +278,29 @@ def test_a_line_that_only_leaves_out_by_its_letter_case_blocks_the_pass(tmp_path
             tracekit.analyze(tmp_path / "calls.csv", format=str(tmp_path / "calls.toml")).verdict
             == verdict
         )
+
+
+@pytest.mark.parametrize(("entry", "code"), [('"Vote YES from ..." = ""', 0), ("", 3)])
+def test_an_empty_template_dismisses_a_line_that_still_gives_an_event(entry, code, tmp_path):
+    (tmp_path / "run.log").write_text(
+        "db1: T1 prepared, voting YES\ntm: Vote YES from db1 for T1\n"
+        "tm: T1 committed\ndb1: T1 committed\n"
+    )
+    (tmp_path / "run.toml").write_text(f"""
+        [text]
+        pattern = '^(?<node>\\w+): (?<text>.*)'
+        [templates.text]
+        "{{txn}} prepared, voting YES" = "yes"
+        "{{txn}} committed" = "commit"
+        {entry}
+        [event]
+        process = "node"
+        kind = {{ constant = "internal" }}
+        "commit.decision" = {{ column = "meaning", pattern = "^(commit)$" }}
+        "commit.vote" = {{ column = "meaning", pattern = "^(yes)$" }}
+        "commit.txn" = "txn"
+    """)
+    result = tracekit.analyze(
+        tmp_path / "run.log", format=str(tmp_path / "run.toml"), checks="atomic-commit.agreement"
+    )
+    assert result.exit_code == code

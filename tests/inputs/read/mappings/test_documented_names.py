@@ -19,6 +19,8 @@ from tracekit.inputs.read.mappings.documented_names import COLUMNS, LABELS, UNIT
 from tracekit.inputs.recognize.choice import INFER
 from tracekit.trace.trace import Trace
 
+pytestmark = pytest.mark.accepting(False)
+
 PAGE = Path(__file__).parents[4] / "docs/reference/mapping.md"
 CALLS = "client,op,key,value,start_ms,end_ms / c1,write,x,1,100,110 / c2,read,x,1,300,310"
 HEADER = b"client,op,key,value,start_ms,end_ms\n"

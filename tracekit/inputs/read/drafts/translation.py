@@ -151,11 +151,13 @@ def _translate_call(
     kind = origins.pop("kind", Origin("ok")).constant
     settings = {}
     status = find_status(mapping)
-    if status and status.columns[0] not in selected_by:
+    if status and status.columns[0] not in selected_by and kind != "invoke":
         settings = _state_outcomes(status)
         kind = "ok"
 
     argument = origins.pop("argument", None)
+    if "value" in origins and origins["value"].members:
+        argument = origins.pop("value")
     answer = origins.pop("answer", None)
     if argument and len(argument.members) == 2:
         origins["old"], argument = (Origin(column=name) for name in argument.members)

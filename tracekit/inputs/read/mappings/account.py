@@ -141,7 +141,10 @@ def keep_understood(
         reasons[events.rows[~named]] = 0
         _enter_unused(np.flatnonzero(~has_event), reasons, table, mapping, ledger, apply)
     if has_content.any():
-        _enter_vague(has_event & ~blank & (unfitted | ~has_content), events, table, mapping, ledger)
+        is_vague = has_event & ~blank & (unfitted | ~has_content)
+        if not mapping.drafted and mapping.path.parent != LIBRARY:
+            is_vague &= ~_find_irrelevant(table, mapping)
+        _enter_vague(is_vague, events, table, mapping, ledger)
     if valid.all():
         return events
     rows = np.flatnonzero(valid)
@@ -173,6 +176,17 @@ def with_content(columns: Mapping[str, Values]) -> Bool:
     return content
 
 
+def _find_irrelevant(table: LogTable, mapping: MappingFile) -> Bool:
+    """Returns the rows whose message fits a template with an empty meaning."""
+    unfitted, meaning = (
+        table.columns.get(name, Values.absent(len(table))).present for name in (UNFITTED, MEANING)
+    )
+    has_message = np.zeros(len(table), np.bool_)
+    for name in mapping.layout.templates:
+        has_message |= table.column(name).present
+    return has_message & ~unfitted & ~meaning
+
+
 def _enter_unused(
     rows: Int64,
     reasons: Int64,
@@ -186,15 +200,7 @@ def _enter_unused(
     One that has a meaning, or a value that a check reads, is unreadable.
     """
     part = table.take(rows)
-    unfitted, meaning = (
-        part.columns.get(name, Values.absent(len(rows))).present for name in (UNFITTED, MEANING)
-    )
-    fitted = (
-        np.any(
-            [unfitted, *(part.column(name).present for name in mapping.layout.templates)], axis=0
-        )
-        & ~unfitted
-    )
+    meaning = part.columns.get(MEANING, Values.absent(len(rows))).present
     own = [
         source
         for source in mapping.sources
@@ -213,7 +219,7 @@ def _enter_unused(
     by_table = (list(alike) for _, alike in groupby(own, key=lambda source: source.only))
     given = [values.present for sources in by_table for values in apply(part, sources).values()]
     substantial = np.any([meaning, *given], axis=0)
-    ignored = fitted & ~meaning
+    ignored = _find_irrelevant(part, mapping)
     rest = ~ignored & ~ledger.is_skipped(part.lines)
     skip_rows(part, ignored, ledger, IGNORED)
     for code, reason in enumerate((NO_PROCESS, UNKNOWN_KIND, NO_CALL)):

@@ -201,7 +201,8 @@ class TextSample:
         position = min(shape.lines)
         template = _cut(shape.template)
         words = len(_WORD.findall(template))
-        has_too_few_words = not words or template.count(VALUE) > MAX_VALUES_PER_WORD * words
+        values = template.count(VALUE) - 1  # Any line may name its process.
+        has_too_few_words = not words or values > MAX_VALUES_PER_WORD * words
         if has_too_few_words and not _find_subject(template):
             return False
         has_only_labels = not _WORD.search(_LABELED_VALUE.sub("", template))

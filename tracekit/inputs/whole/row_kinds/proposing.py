@@ -143,6 +143,8 @@ def _summarize(sample: Sample) -> str:
         {"read", "write"}.intersection(one.to_arrow().unique().to_pylist()) for one in functions
     ):
         subjects[subjects.index(SUBJECTS["f"])] = "a store"
+    if is_prose(mapping):  # Sentences often have the words of a second subject by chance.
+        del subjects[1:]
     if not subjects:
         subjects = ["messages" if Kind.SEND in sample.outcomes else "events"]
 

@@ -102,9 +102,14 @@ class Sample:
         if "f" in fields:
             return f"{who} {_retell_call(trace, rows[0], rows[-1])}"
 
+        kind = Kind(trace.kind[rows[0]])
+        if kind is Kind.OK or kind in ENDINGS:  # Only its invocation says what was called.
+            result = f" with {shorten(str(fields['value']), 40)}" if "value" in fields else ""
+            return f"{who} ended a call{result}{ENDINGS.get(kind, '')}"
+
         if "smr.command" in fields:
             fields.setdefault("name", "smr.apply")
-        summary = summarize(fields, Kind(trace.kind[rows[0]]).label)
+        summary = summarize(fields, kind.label)
         unsaid = [name for name in fields if "." in name and name not in (LABEL, OUTCOME_WORD)]
         summary = summary or " ".join(
             ["has" if unsaid else "takes a step", *_spell(fields, unsaid)]

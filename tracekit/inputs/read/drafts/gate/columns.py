@@ -43,6 +43,7 @@ def question_columns(log: LogColumns, parts: Sequence[Part]) -> Iterator[OpenQue
             yield from (OpenQuestion(sort, "kind", question) for sort in ("unsure", "unread"))
         elif len(log.table.column(path).distinct) > 1:
             yield from _question_unused(log, path, unused, targets)
+            yield from _question_flag(log, path, parts)
     for part in parts:
         yield from _question_roles(part)
 
@@ -67,6 +68,14 @@ def _question_unused(
     for field, (what, spec) in STATES.items():
         if field not in targets and has_word(name, spec):
             yield OpenQuestion("unread", field, f"`{name}` seems to have {what}, but is not read.")
+
+
+def _question_flag(log: LogColumns, path: str, parts: Sequence[Part]) -> Iterator[OpenQuestion]:
+    """A compare-and-set may fail without an error, and its response is then true or false."""
+    has_cas = any(part.columns["f"].among(["cas"]).any() for part in parts if "f" in part.columns)
+    if has_cas and {cell.lower() for cell in log.words(path)} == {"true", "false"}:
+        question = f"Does `{path}` say whether a cas succeeded? If so, map it as the outcome."
+        yield from (OpenQuestion(sort, "kind", question) for sort in ("unsure", "unread"))
 
 
 def _question_roles(part: Part) -> Iterator[OpenQuestion]:
