@@ -182,3 +182,17 @@ def test_following_a_guess_only_suspects(options, code):
     assert done.returncode == code
     assert ("tracekit.finding/1" in done.stdout) == bool(options)
     assert Path("stdin.toml").exists() == bool(options)
+
+
+@pytest.mark.parametrize("padding", [0, 40_000], ids=["as lines", "as tables"])
+def test_a_saved_guess_does_not_overlook_the_first_404(padding):
+    rows = [
+        "timeStamp,elapsed,label,responseCode,threadName,success,key,value",
+        "1793714841010,12,PUT,200,u1,true,item,101",
+        "1793714841040,11,GET,200,u2,true,item,101",
+        "1793714841070,10,GET,503,u2,false,item,",
+    ]
+    more = [f"{1793714842000 + 20 * n},11,GET,200,u2,true,item,101" for n in range(padding)]
+    assert command("analyze", write("\n".join([*rows, *more, ""])), "--accept")[0] == 0
+    lost = write("\n".join([*rows, "1793714841100,10,GET,404,u2,false,item,", ""]), "lost.csv")
+    assert command("analyze", lost, "--from", "calls.toml")[0] in (1, 3)

@@ -59,12 +59,9 @@ def test_findings_name_the_rows_of_a_table() -> None:
 
 
 @pytest.mark.slow
-def test_a_drafted_data_frame_says_how_to_get_its_mapping() -> None:
+def test_a_drafted_data_frame_offers_its_mapping() -> None:
     frame = calls(stale=True).to_pandas().rename(columns={"item": "key", "amount": "value"})
-    (note,) = tracekit.analyze(frame).trace.accounts[0].notes
-    assert "tracekit convert table.parquet --infer" in note
-    frame.to_parquet("table.parquet")
-    Path("table.toml").write_text(run("convert table.parquet --infer", whole=True)[1])
+    Path("table.toml").write_text(tracekit.analyze(frame).proposal.text)
     assert tracekit.analyze(frame, format="table.toml").exit_code == 1
 
 

@@ -54,7 +54,7 @@ def test_each_source_is_a_process(wrapper: str, option: str) -> None:
 @pytest.mark.parametrize("wrapper", ["compose", "journald", "grep"])
 def test_a_saved_draft_reads_the_file_again(wrapper: str) -> None:
     save({"bad.log": wrapped(wrapper, elections(1))})
-    assert "tracekit convert bad.log --infer > bad.toml" in run("analyze bad.log")[1]
+    assert "bad.log as guessed" in run("analyze bad.log")[1]
     Path("bad.toml").write_text(run("convert bad.log --infer", whole=True)[1])
     assert "\nunwrap = true" in Path("bad.toml").read_text()
     assert run("analyze bad.log --from bad.toml")[0] == 1

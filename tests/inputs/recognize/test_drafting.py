@@ -7,6 +7,7 @@ import pytest
 
 import tracekit
 from tests.inputs.read.drafts.logs import calls, iso, run
+from tests.support.guesses import accepting
 from tracekit.inputs.read.drafts.infer import draft
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -86,7 +87,8 @@ def test_a_named_file_is_drafted_and_in_a_folder_only_a_table_is() -> None:
     Path("logs/h.log").write_text(STALE)
     assert "exit 1" in run("analyze logs/h.log") and "exit 1" in run("analyze logs --from infer")
     assert "add --from infer" in run("analyze logs")
-    assert "the columns were guessed" in run("convert logs/h.log -o h.parquet")
+    with accepting(False):
+        assert "rests on this guess" in run("convert logs/h.log -o h.parquet")
 
     Path("logs/h.log").rename("logs/h.csv")
     assert "exit 1" in run("analyze logs")

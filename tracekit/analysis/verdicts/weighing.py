@@ -58,7 +58,7 @@ from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.origins.excerpt import Mark
-from tracekit.trace.provenance.accounts import DRAFTED, Shape, proposals_of
+from tracekit.trace.provenance.accounts import DRAFTED, NEW_KIND, Shape, proposals_of
 from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, Guess, guesses_among
 from tracekit.trace.run import SUBJECTS
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace, is_converted
@@ -370,6 +370,8 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
     account = next(account for account in trace.accounts if first in account.shapes)
     if account.unit in ("file", "folder"):
         return Doubt(result, reason, ("add the logs that are missing, or record the run again",))
+    if NEW_KIND in trace.set_aside.counts:
+        return Doubt(result, reason, ("add an entry for such rows to the mapping, with a verb",))
     if account.is_described:
         # A template for a part of a described line would also hide the whole lines after it.
         place = "last" if first.breaks_at else "first"

@@ -136,8 +136,9 @@ def test_logs_of_several_kinds() -> None:
     for option in ("", "--join"):
         assert "VIOLATED consistency.linearizable" in run(f"analyze {servers} {clients} {option}")
     drafted("table", history("tenants", stale=False))
-    found = run("analyze servers table")
-    assert "convert servers --infer" in found and "convert table --infer" in found
+    Path("servers.toml").unlink(missing_ok=True)
+    Path("table.toml").unlink(missing_ok=True)
+    assert "--from servers.toml --from table.toml" in run("analyze servers table --accept")
     with pytest.raises(TracekitError, match="several kinds"):
         draft([Path("servers"), Path("table")])
 

@@ -11,6 +11,7 @@ from hypothesis import HealthCheck, given, settings
 
 import tracekit
 from tests.inputs.read.fuzz import damaged
+from tests.support.guesses import accepting
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.errors import TracekitError
@@ -587,8 +588,9 @@ def test_logs_of_one_run_share_a_mapping(tmp_path: Path) -> None:
             '"term": 4}\n'
         )
     paths = [str(tmp_path / f"{name}.log") for name in logs]
-    found = CliRunner().invoke(tracekit_command, ["analyze", *paths]).output
-    assert found.count("--infer") == 1 and "a and b both led term 4" in found
+    with accepting(False):
+        found = CliRunner().invoke(tracekit_command, ["analyze", *paths]).output
+    assert found.count("PROPOSED") == 1 and "a and b both led term 4" in found
     (tmp_path / "both.toml").write_text(draft(list(map(Path, paths))).text)
     found = (
         CliRunner()
@@ -599,6 +601,7 @@ def test_logs_of_one_run_share_a_mapping(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.accepting(False)
 def test_an_unknown_file_gets_a_suggested_next_step(tmp_path: Path) -> None:
     (tmp_path / "api.log").write_text(SERVICE)
     with pytest.raises(TracekitError, match=r"(?s)unknown file format.*line 1:.*explain lines"):
@@ -608,7 +611,7 @@ def test_an_unknown_file_gets_a_suggested_next_step(tmp_path: Path) -> None:
     named = " ".join(
         CliRunner().invoke(tracekit_command, ["analyze", str(tmp_path / "api.log")]).output.split()
     )
-    assert "api.log as guessed: all 4 lines" in named and "--infer > api.toml" in named
+    assert "api.log as guessed: all 4 lines" in named and "accept them and edit api.toml" in named
 
 
 def test_the_draft_counts_its_lines_but_quotes_no_example(tmp_path: Path) -> None:

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tests.support.guesses import accepting
 from tracekit.cli.main import main
 
 pytestmark = pytest.mark.slow
@@ -57,7 +58,8 @@ def test_unread_rows_of_the_subject_block_a_pass_and_are_named(row, unread, caps
     code, output = run(capsys, save(f"{ELECTIONS} / {row}"))
     assert code == 3
     assert unread in output
-    assert "--line 'event=" in output
+    with accepting(False):
+        assert f"event={row.split(',')[1]} => " in run(capsys, "run.csv")[1]
 
 
 @pytest.mark.parametrize(

@@ -280,11 +280,11 @@ def test_a_line_that_only_leaves_out_by_its_letter_case_blocks_the_pass(tmp_path
         )
 
 
-@pytest.mark.parametrize(("entry", "code"), [('"Vote YES from ..." = ""', 0), ("", 3)])
+@pytest.mark.parametrize(("entry", "code"), [('"Vote ..." = ""', 0), ("", 3)])
 def test_an_empty_template_dismisses_a_line_that_still_gives_an_event(entry, code, tmp_path):
     (tmp_path / "run.log").write_text(
-        "db1: T1 prepared, voting YES\ntm: Vote YES from db1 for T1\n"
-        "tm: T1 committed\ndb1: T1 committed\n"
+        "tm: Vote YES from db-1 for XID-1\ntm: Vote NO from db-1 for XID-2\ntm: XID-1 committed\n"
+        "db: XID-1 prepared, voting YES\ndb: XID-1 committed\n"
     )
     (tmp_path / "run.toml").write_text(f"""
         [text]

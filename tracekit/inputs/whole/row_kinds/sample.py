@@ -70,6 +70,8 @@ class Sample:
         """Returns a log's first rows. Those of a JSON document get a line each."""
         size = MAX_TEXT_BYTES if self.mapping.layout.kind == "text" else MAX_BYTES
         text, is_all = read_start(log, size // logs, finish_line=True)
+        if b"\n" not in text:
+            text = text.replace(b"\r", b"\n")
         origin = log.origin if isinstance(log, MemoryPath) else None
         may_be_first_rows = origin and origin.unit == "row" and text.count(b"\n") >= SAMPLE
         self.is_whole &= is_all and not may_be_first_rows

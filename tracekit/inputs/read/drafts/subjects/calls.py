@@ -580,6 +580,15 @@ class _Calls:
         paths = (path for path in self.log.free() if is_named(path, "outcome"))
         return [path for path in paths if not self.is_mixed(path)]
 
+    def not_found(self, path: str) -> list[str]:
+        """Returns the codes in a column with which a read finds nothing.
+
+        Beside 200, that includes 404 even if this run has none. The saved mapping will meet a run
+        that has lost a write.
+        """
+        codes = self.log.labels(path, self.rows("read"))
+        return sorted(filter(NOT_FOUND.fullmatch, codes | {"404"} if "200" in codes else codes))
+
     def responses(self, paths: list[str]) -> list[Source]:
         """Returns the sources for statuses that are responses, whatever other columns say.
 
@@ -588,8 +597,7 @@ class _Calls:
         """
         sources: list[Source] = []
         for path in paths:
-            of_reads = sorted(self.log.labels(path, self.rows("read")))
-            if not_found := list(filter(NOT_FOUND.fullmatch, of_reads)):
+            if not_found := self.not_found(path):
                 when = {self.f: self.words("read"), path: not_found}
                 sources.append({"constant": "ok", "when": when})
             codes = sorted(filter(str.isdecimal, self.log.labels(path, self.rows("write", "cas"))))
@@ -727,7 +735,7 @@ class _Calls:
             for p in self.statuses[:1]
         }
         for path in (path for path in self.codes if path not in nothing):
-            nothing[path] = sorted(filter(NOT_FOUND.fullmatch, log.labels(path, asked)))
+            nothing[path] = self.not_found(path)
         nothing[answer] = [
             t for t in sorted(log.labels(answer, asked) - written) if MISSING.fullmatch(t) or not t
         ]
@@ -738,14 +746,15 @@ class _Calls:
     def without(self, path: str, words: dict[str, list[str]]) -> Source:
         """Returns a column as a source.
 
-        It excludes the rows with the given words if the column has values there.
+        It excludes the rows with the given words if the column has values there, or if only
+        another run can show that.
         """
         log = self.log
-        unless = {
-            name: some
-            for name, some in words.items()
-            if log.labels(path, log.table.column(name).among(some))
-        }
+        unless = {}
+        for name, some in words.items():
+            rows = log.table.column(name).among(some)
+            if log.labels(path, rows) or (some and not rows.any()):
+                unless[name] = some
         return log.source(path, unless=unless or None)
 
 
