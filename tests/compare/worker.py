@@ -9,7 +9,7 @@ import os
 import sys
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
-from tempfile import TemporaryFile
+from tempfile import TemporaryDirectory, TemporaryFile
 
 from tracekit.cli.main import main
 
@@ -27,6 +27,8 @@ def analyze(folder, arguments):
         result = json.loads(output.read() or '{"runs": []}')
 
     runs = result.get("runs", [result])
+    if any("verdict_if_accepted" in run for run in runs):
+        return analyze_accepted(folder, arguments)
     for number, run in enumerate(runs, 1):
         prefix = f"run {number}, " if len(runs) > 1 else ""
         for check in run["checks"]:
@@ -34,6 +36,16 @@ def analyze(folder, arguments):
                 outcome[prefix + check["check"]] = describe(check)
         if stall := run.get("stall"):
             outcome[prefix + "stall"] = f"{stall['state']} ({stall['kind']})"
+    return outcome
+
+
+def analyze_accepted(folder, arguments):
+    """Accepts a guess in a folder of links, so that its mapping is not saved beside the logs."""
+    with TemporaryDirectory() as links:
+        for path in Path(folder).iterdir():
+            Path(links, path.name).symlink_to(path)
+        outcome = analyze(links, [*arguments, "--accept"])
+        os.chdir(folder)
     return outcome
 
 

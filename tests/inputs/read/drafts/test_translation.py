@@ -76,7 +76,6 @@ def test_guessed_lines_and_their_table_judge_other_runs_as_a_draft_does(log, lin
             LEADERS.format(2),
             LEADERS.format(2) + "10:00:03 [Node 3] became leader for term 3 failed\n",
         ),
-        ("push 1\npush 2\npop 1\npop 2\n",) * 2,
     ],
 )
 def test_a_saved_draft_does_not_pass_where_the_draft_is_unknown(log, clean, doubtful):

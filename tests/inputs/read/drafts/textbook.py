@@ -520,7 +520,7 @@ def judge(name, folder, seed=1, *, parquet=False):
             parquet=parquet,
         )
         try:
-            result = tracekit.analyze(paths)
+            result = tracekit.analyze(paths, accept=True)
         except tracekit.TracekitError as error:
             seen.append((2, error.code))
         else:
