@@ -105,12 +105,12 @@ def test_the_command_suggested_after_a_seed_search_can_be_pasted(
 
 
 @pytest.mark.slow
-def test_the_command_suggested_after_a_draft_can_be_pasted(tracekit: Run, tmp_path: Path) -> None:
-    (tmp_path / f"{NAME}.csv").write_text(
-        "client,op,value,start,end\na,write,1,1,2\na,read,1,3,4\n"
+def test_the_option_suggested_after_accepting_can_be_pasted(tracekit: Run, tmp_path: Path) -> None:
+    (tmp_path / f"{NAME}.csv").write_text("client,op,value,start,end\na,put,1,1,2\na,get,1,3,4\n")
+    (option,) = re.findall(
+        "(?m)^ +(--from .*)", tracekit("analyze", f"{NAME}.csv", "--accept").stdout
     )
-    done = tracekit("show", f"{NAME}.csv")
-    assert paste(re.findall("tracekit convert .*", done.stderr)[0], tmp_path).returncode == 0
+    assert paste(f"tracekit analyze *.csv {option}", tmp_path).returncode == 0
     assert "process" in (tmp_path / f"{NAME}.toml").read_text("utf-8")
 
 

@@ -11,7 +11,8 @@ pytestmark = pytest.mark.slow
 
 def test_the_commands_name_the_replica_and_the_late_write(tmp_path):
     done = shell(
-        f"python {ROOT}/docs/examples/store.py logs && tracekit analyze logs/*.log", tmp_path
+        f"python {ROOT}/docs/examples/store.py logs && tracekit analyze logs/*.log --accept",
+        tmp_path,
     )
     assert done.returncode == 1, done.stdout + done.stderr
     assert re.search(

@@ -61,9 +61,11 @@ def install():
 if __name__ == "__main__":
     install()
     from tests.support.commands import run_here
+    from tests.support.guesses import accepting
 
     for line in sys.stdin:
-        folder, arguments = json.loads(line)
-        done = run_here(["analyze", *arguments], folder)
+        folder, arguments, is_accepted = json.loads(line)
+        with accepting(is_accepted):
+            done = run_here(["analyze", *arguments], folder)
         sys.stdout.write(json.dumps([done.returncode, done.stdout, done.stderr]) + "\n")
         sys.stdout.flush()

@@ -92,7 +92,7 @@ def list_facts(run: dict[str, Any]) -> list[str]:
         if check["required"] and check["verdict"] == "unknown":
             if any("depends on a guess" in reason for reason in check["reasons"]):
                 # The two readings become one step in other words, but with the same options.
-                facts += re.findall(r"(?<!convert )--[a-z-]+", " ".join(check["tried"]))
+                facts += re.findall(r"--[a-z-]+", " ".join(check["tried"]))
             else:
                 facts += check["tried"]
             # Reasons that several checks share in part are split at these words.

@@ -154,10 +154,10 @@ def test_no_pass_for_clocks_whose_sends_were_not_recognized():
 
 
 def test_a_violation_says_which_columns_and_labels_it_rests_on():
-    file = as_csv(leaders(3, 3), "run")
+    file = as_csv([row | {"event": "became_leader"} for row in leaders(3, 3)], "run")
     (violation,) = tracekit.analyze(file).violations
-    assert "process={node} term={term}; `become_leader` means leader" in violation.guess
-    assert "--line '* => FIELD={COLUMN}'" in violation.guess
+    assert "process={node} term={term}; `became_leader` means leader" in violation.guess
+    assert "edit the mapping that --accept saves" in violation.guess
     (stated,) = tracekit.analyze(file, lines="* => leader process={node} term={term}").violations
     assert not stated.guess
 

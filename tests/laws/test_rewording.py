@@ -25,7 +25,7 @@ def analyze_scrambled():
     with subprocess.Popen(command, cwd=Path(__file__).parents[2], text=True, **pipes) as worker:
 
         def analyze(case, *options):
-            task = [str(case["folder"]), [*case["run"], *options]]
+            task = [str(case["folder"]), [*case["run"], *options], case["accept"]]
             print(json.dumps(task), file=worker.stdin, flush=True)
             return json.loads(worker.stdout.readline())
 

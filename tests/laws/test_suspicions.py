@@ -1,6 +1,6 @@
 """A guess does not accuse, and a draft does not pass on a part of what its log says."""
 
-import shlex
+import re
 from pathlib import Path
 
 import pytest
@@ -11,6 +11,7 @@ from tests.analysis.parts.forcing import force_parts
 from tests.inputs.read.descriptions.support import command, write
 from tests.laws.drafted import analyze
 from tests.support.case_manifests import CASES
+from tests.support.commands import run_here
 from tracekit.analysis.follow import recent
 from tracekit.inputs.read.drafts.infer import draft
 from tracekit.inputs.recognize.choice import INFER
@@ -73,17 +74,18 @@ PLAIN = {
 
 @pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("reason", DOUBTFUL)
-def test_a_doubtful_violation_is_a_suspicion_that_its_command_confirms(reason, tmp_path):
+def test_a_doubtful_violation_is_a_suspicion_that_its_saved_mapping_confirms(reason, tmp_path):
     result = analyze(tmp_path, {"run.log": timed(DOUBTFUL[reason])})
     assert result.exit_code == 3
     (check,) = (one for one in result.required if reason in " ".join(one.reasons))
     assert check.suspected
-    if reason == "another name for n2":  # Lines resolve the name, so nothing can be confirmed.
-        return
+    assert any("delete its line `drafted = true`" in step for step in check.tried)
 
-    (step,) = (step for step in check.tried if "tracekit analyze" in step)
-    path, _, name, *options = shlex.split(step.partition("tracekit analyze")[2])
-    assert tracekit.analyze(path, checks=name, lines=options[1::2]).exit_code == 1
+    run_here(["analyze", "run.log", "--accept"], tmp_path)
+    mapping = tmp_path / "run.toml"
+    assert tracekit.analyze(tmp_path / "run.log", format=mapping).exit_code == 3
+    mapping.write_text(re.sub(r"(?m)^(?:drafted =|unsure\.).*", "", mapping.read_text()))
+    assert tracekit.analyze(tmp_path / "run.log", format=mapping).exit_code == 1
 
 
 @pytest.mark.sweep(quick=1)

@@ -15,7 +15,7 @@ from tracekit.cli.main import main
 from tracekit.protocols import protocols
 from tracekit.trace.parquet import to_table
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.accepting]
 ROOT = Path(__file__).parents[2]
 ORDERS = ROOT / "tests/cases/control-convert-rule-on-a-dropped-line/run.log"
 TABLES = ROOT / "tests/cases/textbook-tables"

@@ -200,7 +200,7 @@ def test_an_unusable_state_is_an_error_if_named_and_otherwise_a_fresh_start(edit
 
 @pytest.mark.slow
 def test_a_resumed_draft_still_doubts_what_it_may_have_misread(capsys):
-    case = {"logs": ["run.log"], "options": ["--from", "infer", "--state", "state"]}
+    case = {"logs": ["run.log"], "options": ["--from", "infer", "--accept", "--state", "state"]}
     steps = ("acquired", "released")
     turns = [f"w{k % 2} {did} desk {k % 3}\n" for k in range(200) for did in steps]
     other_desks = [f"w{k} {did} desk {k}\n" for did in steps for k in range(2)]

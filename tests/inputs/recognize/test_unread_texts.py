@@ -237,7 +237,7 @@ def test_a_fruitless_guess_is_offered_only_if_it_read_much_of_the_log(tmp_path, 
     propose(tmp_path, [f"10:00:00 {line}" for line in [*lines, *["oven 1 is hot"] * chatter]])
     result = run("analyze", tmp_path / "a.log")
     assert result.return_value == 3 and result.output.count("PROPOSED") == 1
-    assert ("save this guess as a.toml" in result.output) == is_guess
+    assert ("saves this guess as a.toml" in result.output) == is_guess
     assert ("60 × oven {} is hot => VERB" in result.output) != is_guess
 
 

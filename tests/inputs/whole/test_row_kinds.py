@@ -203,7 +203,6 @@ HARD_TO_SAVE = (
     "commit-after-a-failed-prepare",
     "control-no-header",
     "draft-takes-all-forks-for-one",
-    "folder-of-tables",
     "journal-newest-first",
     "one-step-in-two-lines",
     "recorded-message-is-no-state",

@@ -239,8 +239,7 @@ class Guesses:
     def advise(self, step: str) -> str:
         """Returns a step that changes the mapping."""
         title = self.mapping.title
-        file = "the saved guess" if self.mapping.path == UNSAVED else title
-        return worded(f"in {title}, {step}", f"{step} in {file}")
+        return worded(f"in {title}, {step}", f"{step} in {title}")
 
 
 def spell_process(column: str) -> str:
