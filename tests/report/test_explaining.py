@@ -54,7 +54,9 @@ def test_the_late_write_is_drawn_in_the_lanes_of_the_servers(
 ) -> None:
     for name, lines in LOGS.items():
         (tmp_path / name).write_text("".join(f"2026-01-05 10:00:{line}\n" for line in lines))
-    (violation,) = show(tracekit.analyze([tmp_path / name for name in LOGS])).violations
+    (violation,) = show(
+        tracekit.analyze([tmp_path / name for name in LOGS], accept=True)
+    ).violations
     assert violation.cause is not None
     assert violation.cause.summary in tab.text(".head .cause")
     steps = tab.page.locator("article:visible .story li")

@@ -54,7 +54,7 @@ def simulate(folder, *arguments):
 
 def analyze_table(folder, text, **options):
     (folder / "run.csv").write_text(text)
-    return tracekit.analyze(folder / "run.csv", **options)
+    return tracekit.analyze(folder / "run.csv", accept=True, **options)
 
 
 def find_lines(picture, style):

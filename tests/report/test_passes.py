@@ -23,7 +23,7 @@ def picture_of(result, article="run"):
 
 
 def analyze_rows(rows, columns=COLUMNS, **options):
-    return tracekit.analyze(pd.DataFrame(rows, columns=columns), **options)
+    return tracekit.analyze(pd.DataFrame(rows, columns=columns), accept=True, **options)
 
 
 def analyze_random_history(model, rng):

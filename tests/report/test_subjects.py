@@ -108,7 +108,8 @@ def described(show, tmp_path):
         header, lines, rows = table
         chosen = re.sub(r"(\w*)/(\w*)", r"\2" if is_broken else r"\1", rows)
         (tmp_path / "run.csv").write_text("\n".join([header, *chosen.split(), ""]))
-        return show(tracekit.analyze(tmp_path / "run.csv", lines=lines, **options), is_broken)
+        result = tracekit.analyze(tmp_path / "run.csv", lines=lines, accept=True, **options)
+        return show(result, is_broken)
 
     return describe
 

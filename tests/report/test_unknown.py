@@ -33,7 +33,7 @@ def read_first_screen(tab: Tab, report: Path) -> str:
 
 @pytest.mark.parametrize(
     "log",
-    ["fixed-word-taken-for-the-candidate/cluster.log", "clock-bug-passes-as-a-queue/post.log"],
+    ["fixed-word-taken-for-the-candidate/cluster.log", "ack-timeout-makes-a-queue/node-1.jsonl"],
 )
 def test_the_first_screen_has_every_step_that_the_terminal_suggests(
     tab: Tab, tmp_path: Path, capsys: pytest.CaptureFixture[str], log: str
@@ -45,7 +45,7 @@ def test_the_first_screen_has_every_step_that_the_terminal_suggests(
     assert len(steps) >= 2
     assert [step for step in steps if step not in shown] == []
     assert "The verdict depends on a guess" in shown
-    assert "--line" in shown
+    assert "--accept" in shown
 
 
 def test_a_run_that_no_check_applies_to_says_what_to_do(tab: Tab, tmp_path: Path) -> None:

@@ -453,7 +453,9 @@ def command(
         write_for_programs()
     config = config_of(config_file, no_config, settings)
     known = _baseline(baseline or config.baseline, update_baseline)
-    delivery = Delivery(shown, files, known, update_baseline, verbose, elapsed, accept)
+    delivery = Delivery(
+        shown, files, known, update_baseline, verbose, elapsed, accepts_guesses=accept
+    )
 
     if follow:
         unusable = {

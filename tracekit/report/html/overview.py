@@ -16,11 +16,9 @@ from tracekit.report.headline import BACKGROUND, name_raft, what_holds
 from tracekit.report.html.article import Article
 from tracekit.report.undecided import steps_for_all
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.provenance.accounts import DRAFTED
 
-DESCRIBE_LINES = (
-    "for a text log, say what the lines that matter mean: --line 'TEXT => VERB' (tracekit explain "
-    "lines)"
+EDIT_PROPOSAL = (
+    "--accept, which saves the proposed mapping; then edit that, and pass it with --from"
 )
 LIST_FIELDS = "tracekit explain mapping, which lists the fields that checks need"
 
@@ -111,10 +109,8 @@ def advise(result: RunResult, unknown: Sequence[Article]) -> Advice | None:
         return None
     accounts = result.trace.accounts
     steps = steps_for_all([article.check for article in unknown], result)
-    is_drafted = any(account.reader == DRAFTED for account in accounts)
-    needs_lines = result.trace.is_drafted_prose or (is_drafted and not steps)
-    if needs_lines and not any("--line" in step for step in steps):
-        steps.append(DESCRIBE_LINES)
+    if result.proposals and not any("--accept" in step for step in steps):
+        steps.append(EDIT_PROPOSAL)
     reasons = []
     if unknown:
         steps += [shell.command("explain", unknown[0].check.check)] if unknown[0].about else []

@@ -26,6 +26,7 @@ CALLS = "client,op,key,value,start_ms,end_ms / c1,write,x,1,100,110 / c2,read,x,
 HEADER = b"client,op,key,value,start_ms,end_ms\n"
 CLOCKS = "node,event,msg_id,lamport / a,send,m1,1 / a,local,,2 / b,recv,m1,2"
 DOCUMENTED = [
+    "client,f,key,value,start,end,outcome / a,write,x,1,0,9,ok / a,write,x,2,20,29,info / b,read,x,1,40,49,ok",
     CALLS,
     CLOCKS,
     "Client ID,Op,Key,Value,StartMs,END_MS / c1,WRITE,x,1,100,110 / c2,Read,x,1,300,310",

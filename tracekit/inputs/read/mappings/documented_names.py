@@ -23,7 +23,9 @@ LABELLED = {
     "event": "kind name f",
     "event_type": "kind name f",
     "op": "f",
+    "f": "f",
     "status": "outcome kind",
+    "outcome": "outcome kind",
     "role": "raft.role",
 }
 """The columns of labels, each with the targets that it may fill."""
@@ -64,6 +66,7 @@ LABELS = {
     "return": "kind=ok kind=fail kind=info",
     "ok": "outcome=ok kind=ok",
     "fail": "outcome=fail kind=fail",
+    "info": "outcome=info kind=info",
     "timeout": "outcome=info kind=info",
     **{role: f"raft.role={role}" for role in ("leader", "candidate", "follower")},
     **{f"become_{role}": f"raft.role={role}" for role in ("leader", "candidate", "follower")},
