@@ -33,7 +33,7 @@ def read_first_screen(tab: Tab, report: Path) -> str:
 
 @pytest.mark.parametrize(
     "log",
-    ["fixed-word-taken-for-the-candidate/cluster.log", "ack-timeout-makes-a-queue/node-1.jsonl"],
+    ["fixed-word-taken-for-the-candidate/cluster.log", "value-before-key/run.log"],
 )
 def test_the_first_screen_has_every_step_that_the_terminal_suggests(
     tab: Tab, tmp_path: Path, capsys: pytest.CaptureFixture[str], log: str

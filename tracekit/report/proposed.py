@@ -8,7 +8,7 @@ from tracekit.base.statements import facts_of
 from tracekit.base.words import Style, listed
 from tracekit.report.finding import LABEL
 from tracekit.results import Verdict
-from tracekit.trace.provenance.accounts import IN_DOUBT, Account
+from tracekit.trace.provenance.accounts import ON_TEMPLATES, Account
 
 TENTATIVE = {"VIOLATED": "SUSPECTED", "HOLDS": "WOULD HOLD"}
 CONVERTED = (
@@ -40,7 +40,7 @@ def without_proposed(result: RunResult) -> RunResult:
 def _without_templates(account: Account) -> Account:
     if not account.proposal:
         return account
-    notes = tuple(note for note in account.notes if not note.startswith(IN_DOUBT))
+    notes = tuple(note for note in account.notes if ON_TEMPLATES not in facts_of(note))
     return replace(account, templates=(), notes=notes)
 
 

@@ -3,13 +3,16 @@
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import order_by
+from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.linking import finish_run
 from tracekit.inputs.find.process_names import name_files, rename_by_content
@@ -22,7 +25,7 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.recognize.choice import ByLines
 from tracekit.inputs.whole.one_file import read_file
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.provenance.accounts import IN_DOUBT, joint_uses
+from tracekit.trace.provenance.accounts import ON_TEMPLATES, joint_uses
 from tracekit.trace.provenance.guesses import PASS, guesses_among
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import LABEL, OUTCOME_WORD, Trace
@@ -80,7 +83,9 @@ def _list_doubts(run: Trace) -> list[str]:
         doubts += [other.evidence for other in others if "mapping" in guess.facts]
     shapes = (shape for account in run.accounts for shape in account.shapes)
     doubts += [f"{shape.place} was not understood" for shape in shapes if shape.fields]
-    return [f"{IN_DOUBT}: {one}" for one in dict.fromkeys(doubts)][:MAX_DOUBTS]
+    notes = (f"still in doubt with these templates: {one}" for one in dict.fromkeys(doubts))
+    facts: dict[str, Any] = {ON_TEMPLATES: True}
+    return [Statement(Assumed.READER, note, **facts) for note in islice(notes, MAX_DOUBTS)]
 
 
 def read_if_small(logs: Sequence[Path]) -> bytes | None:
