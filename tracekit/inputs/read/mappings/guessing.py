@@ -28,7 +28,9 @@ from tracekit.trace.provenance.guesses import (
 from tracekit.trace.trace import Trace
 
 CONFIRM = "delete the line `drafted = true`"
-DESCRIBE_ALL = "describe those lines and all others that matter, as in --line 'TEXT => VERB'"
+GIVE_MEANING = (
+    "give those lines a meaning in the mapping that --accept saves, and delete the question"
+)
 
 
 class Guesses:
@@ -155,7 +157,7 @@ class Guesses:
                 f"map `{other.target}` in such lines, and then delete the line `{other.key}`"
             )
             if self.mapping.path == UNSAVED:
-                advice = worded(advice, DESCRIBE_ALL)
+                advice = worded(advice, GIVE_MEANING)
             chosen = f"the mapping reads every {other.target} that the log records"
             plain = f"no line with {name_field(other.target)} was overlooked"
             others = [replace(alternative, declare=advice)]
