@@ -136,6 +136,7 @@ def test_rules_about_ids_need_no_accepting():
     for text, code in ((FRESH, 0), (STALE, 3)):
         pd.read_csv(write(text)).to_parquet("calls.parquet")
         assert command("analyze", "calls.parquet", *rule)[0] == code
+        assert command("analyze", "calls.parquet", *rule, "--check", "progress")[0] == 3
 
 
 @pytest.mark.parametrize("as_frame", [False, True])

@@ -14,9 +14,11 @@ from xml.etree import ElementTree
 import pytest
 
 import tracekit
+from tests.analysis.parts.forcing import force_parts
 from tests.laws.command import split_arguments
 from tests.support.case_manifests import CASES
 from tests.support.commands import run_here
+from tracekit.analysis.follow.follower import Follower
 
 pytestmark = pytest.mark.accepting(False)
 
@@ -79,6 +81,23 @@ def assert_no_copy_decides(arguments):
             Path(output).unlink()
 
 
+def assert_no_split_run_decides(arguments, monkeypatch):
+    """Checks the logs in parts, and follows what they have. Either may refuse a log."""
+    follow = Follower.follow
+
+    def follow_and_stop(self):
+        self.stop()
+        return follow(self)
+
+    with monkeypatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(Path.cwd().parent))
+        patch.setattr(Follower, "follow", follow_and_stop)
+        guessing = [] if {"--from", "--line"} & set(arguments) else ["--from", "infer"]
+        assert_undecided(*analyze(*arguments, *guessing, "--follow"))
+        force_parts(patch, rows=10)
+        assert_undecided(*analyze(*arguments))
+
+
 def assert_python_does_not_decide(arguments):
     files = [word for word in split_arguments(arguments)[0] if Path(word).exists()]
     with suppress(tracekit.TracekitError):
@@ -118,4 +137,5 @@ def test_a_guess_decides_only_once_it_is_accepted(case, tmp_path, monkeypatch):
     if len(runs) == 1:
         assert_no_format_decides(arguments)
         assert_no_copy_decides(arguments)
+        assert_no_split_run_decides(arguments, monkeypatch)
         assert_python_does_not_decide(arguments)

@@ -11,6 +11,7 @@ from tracekit.analysis.verdicts.doubts import DECIDED, Doubt, withdraw
 from tracekit.base.statements import Statement, Why
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.marks import PROPOSED
+from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import Trace
 
 ACCEPT = "--accept, if the proposed mapping is right"
@@ -37,8 +38,9 @@ def _withhold_check(check: CheckResult, result: RunResult) -> CheckResult:
         return check
     reason = Statement(Why.NOT_ACCEPTED, REASONS[check.verdict])
     withheld = withdraw(check, Doubt(check, reason, (ACCEPT,)))
-    is_beside_rules = result.ids is not None and check.check not in result.asked
-    if is_beside_rules and check.verdict is Verdict.HOLDS:
+    # Whoever states rules about ids has not asked for a guess, so only a suspicion gets in the way.
+    is_asked = check.check in result.asked or check.check == PROGRESS
+    if result.ids is not None and not is_asked and check.verdict is Verdict.HOLDS:
         return replace(withheld, required=False)
     return withheld
 

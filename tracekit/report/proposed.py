@@ -68,10 +68,12 @@ def ask_to_accept(result: RunResult, accept: str = "--accept") -> str:
     if not result.proposals:
         return CONVERTED.format(accept=accept)
     files = listed([proposal.name for proposal in result.proposals])
-    if accept != "--accept":
-        saving = f"`tracekit analyze FILES --accept` saves them as {files}, to edit and to pass"
-        offer = f"If these lines are right, pass {accept}, or format=result.proposal. "
-        return f"{offer if result.verdict is not Verdict.UNKNOWN else ''}{saving} as format=."
-    if result.verdict is Verdict.UNKNOWN:
+    would_decide = result.verdict is not Verdict.UNKNOWN
+    if accept == "--accept" and would_decide:
+        return f"If these lines are right, add --accept. If not, accept them and edit {files}."
+    if accept == "--accept":
         return f"Add --accept to save these lines as {files}. Edit that, and pass it with --from."
-    return f"If these lines are right, add --accept. If not, accept them and edit {files}."
+    editing = "To edit them, save result.proposal.text, and pass that file as format=."
+    if would_decide:
+        return f"If these lines are right, pass {accept} or format=result.proposal. {editing}"
+    return editing
