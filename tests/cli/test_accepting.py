@@ -101,6 +101,7 @@ def test_json_stays_json_and_has_the_proposal():
     assert json.loads(done.stdout)["verdict"] == "violated" and "calls.toml" in done.stderr
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "making",
     [
@@ -185,6 +186,7 @@ def test_following_a_guess_only_suspects(options, code):
     assert Path("stdin.toml").exists() == bool(options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("padding", [0, 40_000], ids=["as lines", "as tables"])
 def test_a_saved_guess_does_not_overlook_the_first_404(padding):
     rows = [

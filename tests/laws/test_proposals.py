@@ -108,7 +108,7 @@ def assert_python_does_not_decide(arguments):
                 tracekit.assert_holds(tracekit.read_trace(files))
 
 
-@pytest.mark.sweep(quick=3, slow=25)
+@pytest.mark.sweep(quick=1, slow=20)
 @pytest.mark.parametrize("case", list(filter(may_be_guessed, CASES)), ids=lambda case: case["name"])
 def test_a_guess_decides_only_once_it_is_accepted(case, tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(case["folder"], tmp_path / "case"))

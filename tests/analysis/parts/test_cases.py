@@ -6,6 +6,7 @@ import pytest
 
 from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.support.case_manifests import CASES
+from tests.support.guesses import accepting
 
 
 @pytest.mark.sweep(quick=1, slow=60)
@@ -16,7 +17,8 @@ def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, shared, monkey
     monkeypatch.chdir(case["folder"])
     events = max((run["trace"]["events"] for run in whole), default=0)
     force_parts(monkeypatch, max(1, round(events / random.Random(case["name"]).uniform(1.5, 5))))
-    code, merged, errors = analyze(capsys, *case["run"])
+    with accepting(case["accept"]):
+        code, merged, errors = analyze(capsys, *case["run"])
     # A server's log, or one in UTF-16, cannot share a run with one in chunks.
     if case["name"] in ("history-joined-with-failover-log", "one-log-in-utf-16-without-a-mark"):
         assert code == 2 and "convert those to Parquet first" in errors

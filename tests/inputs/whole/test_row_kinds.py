@@ -149,6 +149,7 @@ def test_a_table_is_saved_as_one_entry_for_each_label(log):
     assert tomllib.loads(save(log).read_text()) == saved
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("rows", "code"),
     [

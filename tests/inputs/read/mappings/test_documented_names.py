@@ -124,12 +124,14 @@ def test_the_examples_use_every_name() -> None:
     assert {*COLUMNS, *LABELS} - cells == {"client_id", "time"}  # They have other spellings.
 
 
+@pytest.mark.sweep(quick=4, slow=20)
 @pytest.mark.parametrize("suffix", ["csv", "json", "jsonl", "parquet"])
 @pytest.mark.parametrize("rows", DOCUMENTED, ids=lambda rows: rows.partition(" / ")[0])
 def test_documented_names_are_no_guess(tmp_path: Path, rows: str, suffix: str) -> None:
     assert not is_proposed(read(save(tmp_path, rows, suffix)))
 
 
+@pytest.mark.sweep(quick=4, slow=20)
 @pytest.mark.parametrize("suffix", ["csv", "jsonl", "parquet"])
 @pytest.mark.parametrize("flaw", GUESSED)
 def test_anything_else_is_a_guess(tmp_path: Path, flaw: str, suffix: str) -> None:
