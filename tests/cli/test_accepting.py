@@ -199,3 +199,13 @@ def test_a_saved_guess_does_not_overlook_the_first_404(padding):
     assert command("analyze", write("\n".join([*rows, *more, ""])), "--accept")[0] == 0
     lost = write("\n".join([*rows, "1793714841100,10,GET,404,u2,false,item,", ""]), "lost.csv")
     assert command("analyze", lost, "--from", "calls.toml")[0] in (1, 3)
+
+
+@pytest.mark.slow
+def test_a_guess_from_a_run_without_a_failed_cas_does_not_accuse_the_first_one():
+    rows = "client,op,key,expected,value,swapped,start_ms,end_ms\n"
+    rows += "c1,write,x,,1,,10,11\nc1,cas,x,1,2,true,20,21\nc2,read,x,,2,,40,41\n"
+    code, output = command("analyze", write(rows), "--accept")
+    assert code == 3 and "Does `swapped` say whether a cas succeeded?" in output
+    later = write(f"{rows}c2,cas,x,1,3,false,50,51\n", "later.csv")
+    assert command("analyze", later, "--from", "calls.toml")[0] == 3

@@ -43,7 +43,7 @@ def question_columns(log: LogColumns, parts: Sequence[Part]) -> Iterator[OpenQue
             yield from (OpenQuestion(sort, "kind", question) for sort in ("unsure", "unread"))
         elif len(log.table.column(path).distinct) > 1:
             yield from _question_unused(log, path, unused, targets)
-            yield from _question_flag(log, path, parts)
+        yield from _question_flag(log, path, parts)
     for part in parts:
         yield from _question_roles(part)
 
@@ -71,9 +71,13 @@ def _question_unused(
 
 
 def _question_flag(log: LogColumns, path: str, parts: Sequence[Part]) -> Iterator[OpenQuestion]:
-    """A compare-and-set may fail without an error, and its response is then true or false."""
+    """A compare-and-set may fail without an error, and its response is then true or false.
+
+    A flag that is always true counts too, because the saved mapping will meet a run where it is not.
+    """
     has_cas = any(part.columns["f"].among(["cas"]).any() for part in parts if "f" in part.columns)
-    if has_cas and {cell.lower() for cell in log.words(path)} == {"true", "false"}:
+    cells = {cell.lower() for cell in log.words(path)} if has_cas else set()
+    if cells and cells <= {"true", "false"}:
         question = f"Does `{path}` say whether a cas succeeded? If so, map it as the outcome."
         yield from (OpenQuestion(sort, "kind", question) for sort in ("unsure", "unread"))
 
