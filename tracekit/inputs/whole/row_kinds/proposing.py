@@ -138,10 +138,7 @@ def _summarize(sample: Sample) -> str:
     mapping = sample.mapping
     domains = {name for one in mapping.sources for name in (one.target, one.target.split(".")[0])}
     subjects = list(dict.fromkeys(SUBJECTS[domain] for domain in SUBJECTS if domain in domains))
-    functions = filter(None, (trace.get("f") for trace in sample.traces.values()))
-    if any(
-        {"read", "write"}.intersection(one.to_arrow().unique().to_pylist()) for one in functions
-    ):
+    if _is_store(sample):
         subjects[subjects.index(SUBJECTS["f"])] = "a store"
     if is_prose(mapping):  # Sentences often have the words of a second subject by chance.
         del subjects[1:]
@@ -161,6 +158,12 @@ def _summarize(sample: Sample) -> str:
     return f"{listed(subjects)}; processes{origin}: {listed(names)}"
 
 
+def _is_store(sample: Sample) -> bool:
+    columns = filter(None, (trace.get("f") for trace in sample.traces.values()))
+    functions = {f for column in columns for f in column.to_arrow().unique().to_pylist()}
+    return not functions.isdisjoint(("read", "write"))
+
+
 def _find_process(mapping: MappingFile) -> str:
     sources = (source for source in mapping.sources if source.target == "process")
     paths = (path for source in sources for path in source.columns)
@@ -178,7 +181,7 @@ def _list_remarks(sample: Sample, text: str) -> Iterator[str]:
         and not targets & {"start", "duration"}
     ):
         yield "Nothing says when a call began (start or took)."
-    if "key" not in targets and "f" in targets and _summarize(sample).startswith("a store"):
+    if "key" not in targets and _is_store(sample):
         yield "Nothing names a key, so all calls are on one register."
     for unit in dict.fromkeys(
         re.findall(r"(?m)^# The log does not give the unit .*, so (\w+)", text)
