@@ -123,8 +123,10 @@ class Key(StrEnum):
     REPEATS = "repeats"
     SHARED_SERVERS = "shared-servers"
     SPELLING = "spelling"
+    STRAY_LINES = "stray-lines"
     TIED_CALLS = "tied-calls"
     UNDECLARED_SCHEMA = "undeclared-schema"
+    UNREAD_PARTS = "unread-parts"
 
     # What a check assumes
     BY_INDEX = "by-index"

@@ -23,8 +23,15 @@ QUESTIONS = {
         f"Some calls have equal times, and nothing shows that one client made them. {NAME_CLIENTS}"
     ),
     Key.ONE_CLIENT: (
-        "All calls were taken for one client's, but an unused column may name several. "
-        f"{NAME_CLIENTS}"
+        f"All calls were taken for one client's, but several may have made them. {NAME_CLIENTS}"
+    ),
+    Key.STRAY_LINES: (
+        "Some lines that match no template may explain a violation. "
+        "To resolve this, give them a template or => ignore, and convert again"
+    ),
+    Key.UNREAD_PARTS: (
+        "A part of the lines that no template reads may decide. "
+        "To resolve this, analyze the logs, follow the advice, and convert again"
     ),
     Key.ONLY_STARTS: (
         "The start of each call was taken for its end, because no column says when it ended. "

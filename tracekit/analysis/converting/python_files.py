@@ -158,13 +158,17 @@ def write_parquet(trace: Trace | DataFrameLike, path: str | os.PathLike[str]) ->
     parquet.write_parquet(Writer("write_parquet", path).stamp(keep_doubts(trace)), path)
 
 
+WEIGHED = {Key.ONE_CLIENT, Key.STRAY_LINES, Key.UNREAD_PARTS}
+"""The guesses about described logs that are stored only if they decide."""
+
+
 def keep_doubts(trace: Trace) -> Trace:
     """Declares the doubts that only a run's own files show, so that a copy of it has them too."""
     if trace.notes:
         from tracekit.analysis.converting.skipped_logs import with_skipped_logs
 
         trace = with_skipped_logs(trace)
-    if DRAFTED in readers_of(trace) or Key.ONE_CLIENT in map(key_of, trace.inferred):
+    if DRAFTED in readers_of(trace) or not WEIGHED.isdisjoint(map(key_of, trace.inferred)):
         from tracekit.analysis.converting.converted_drafts import with_suspicions
 
         trace, _ = with_suspicions(trace)

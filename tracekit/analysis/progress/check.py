@@ -13,7 +13,7 @@ from tracekit.execution import Execution
 from tracekit.inputs.find.paths import STORED
 from tracekit.order.precedence.real_time import ordering_clock
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
-from tracekit.trace.provenance.accounts import DRAFTED, Account, has_other_lines
+from tracekit.trace.provenance.accounts import DRAFTED, Account, has_other_lines, list_lost
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -122,7 +122,7 @@ def add_progress(result: RunResult, progress: StallSearch, is_asked: bool) -> Ru
 
 def _may_hide_work(account: Account) -> bool:
     is_drafted_in_part = account.reader == DRAFTED and account.not_understood > 0
-    return is_drafted_in_part or any(shape.fields for shape in account.shapes)
+    return is_drafted_in_part or bool(list_lost([account]))
 
 
 def without_progress(result: RunResult, why: Statement, is_asked: bool, *steps: str) -> RunResult:

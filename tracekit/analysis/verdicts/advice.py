@@ -9,7 +9,7 @@ from tracekit.checks.rules.gaps import Gaps
 from tracekit.execution import Execution
 from tracekit.registry import find_check
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.provenance.accounts import DRAFTED
+from tracekit.trace.provenance.accounts import DRAFTED, list_lost
 from tracekit.trace.trace import Trace
 
 MAX_EVENTS_TO_TRY = 100_000
@@ -81,5 +81,5 @@ def _shows_losses(execution: Execution) -> bool:
     is_drafted_in_part = any(
         account.reader == DRAFTED and account.not_understood for account in accounts
     )
-    has_unread = any(shape.fields for account in accounts for shape in account.shapes)
+    has_unread = bool(list_lost(accounts))
     return is_drafted_in_part or has_unread or execution.trace.set_aside.losses.count > 0

@@ -104,7 +104,10 @@ def weigh(
 
         results = without_presumed_outcomes(results, execution, judge)
 
-    doubts = [*_open_questions(results, trace, named), *_lines_not_understood(results, trace)]
+    doubts = [
+        *_open_questions(results, trace, named),
+        *_lines_not_understood(results, trace, named),
+    ]
     for guess, scope in _guesses(results, execution):
         from tracekit.analysis.verdicts.readings import try_alternatives
 
@@ -337,7 +340,9 @@ def _name_mapping(trace: Trace) -> str:
     return "the mapping that --accept saves" if proposals_of(trace.accounts) else "the mapping"
 
 
-def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
+def _lines_not_understood(
+    results: Sequence[CheckResult], trace: Trace, named: Collection[str]
+) -> Iterator[Doubt]:
     """Yields a doubt for each pass that a line which was not understood could overturn.
 
     A required check that is already undecided over skipped input gets one too, to name the lines.
@@ -345,6 +350,12 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
     suspicious = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
     for result in results:
         shapes = [shape for shape in suspicious if reads(result.check, shape.fields)]
+        if result.check in named:
+            shapes = [
+                one
+                for one in shapes
+                if not (one.is_stray and can_do_without(result.check, one.fields))
+            ]
         if shapes and (
             result.verdict is Verdict.HOLDS or (result.required and _waits_for_input(result))
         ):
@@ -366,6 +377,13 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
         return Doubt(
             result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",)
         )
+
+    if first.is_stray:
+        step = (
+            "give such lines a template, as in --line 'TEXT => VERB'; "
+            "if they do not matter, add --line 'TEXT => ignore'"
+        )
+        return Doubt(result, reason, (step,))
 
     account = next(account for account in trace.accounts if first in account.shapes)
     if account.unit in ("file", "folder"):

@@ -31,6 +31,7 @@ from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.join import first_seqs
+from tracekit.trace.provenance.accounts import list_lost
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import SkipKind, Trace, has_several_logs
 
@@ -171,7 +172,7 @@ def _skipped_rows_are_halves(execution: Execution) -> bool:
     if trace.outline:  # A part has only some of the operations, but counts all skipped rows.
         return False
 
-    shapes = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
+    shapes = list_lost(trace.accounts)
     skipped = max(
         trace.set_aside.count_of(SkipKind.UNREADABLE), sum(shape.count for shape in shapes)
     )

@@ -47,6 +47,7 @@ from tracekit.execution import Execution
 from tracekit.order.precedence.real_time import rank_clocks
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.building.vectors import own_components
+from tracekit.trace.provenance.accounts import list_lost
 from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import FILTERED, SkipKind, Trace, has_several_logs
@@ -223,10 +224,9 @@ class Gaps:
         )
 
     def _not_understood(self, matters: Callable[[str], bool]) -> Statement | None:
-        every = (shape for account in self.trace.accounts for shape in account.shapes)
         shapes = [
             shape
-            for shape in every
+            for shape in list_lost(self.trace.accounts)
             if any(field == ANY_FIELD or matters(field) for field in shape.fields)
         ]
         if not shapes:

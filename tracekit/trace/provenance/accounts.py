@@ -61,6 +61,8 @@ class Shape:
     breaks_at: if the lines look like the start or the end of a described one, where they break off.
     quote: the first line as the terminal shows it, if known. A long one has lost its header, while
         `example` keeps its start, by which lines are compared.
+    is_stray: whether the lines are whole, and only show a sign of being events. They prevent a pass,
+        but do not count as lost events. A guess says which violations they may explain.
     """
 
     example: str
@@ -71,6 +73,7 @@ class Shape:
     likeness: float = field(default=0.0, kw_only=True)
     breaks_at: str = field(default="", kw_only=True, compare=False)
     quote: str = field(default="", kw_only=True, compare=False)
+    is_stray: bool = field(default=False, kw_only=True)
 
     def without_text(self) -> Shape:
         """Returns the shape without any of the words of its lines."""
@@ -84,6 +87,7 @@ class Shape:
             "count": self.count,
             "fields": list(self.fields),
             "dismiss": self.dismiss,
+            **({"stray": True} if self.is_stray else {}),
         }
 
 
@@ -160,6 +164,7 @@ class Account:
     is_converted: whether the input was converted to the file that is being read. Only its events
         are left, and that file has an account of its own.
     proposal: the guess that it was read with, if the user has yet to see it.
+    unmatched: the lines that no template has read, until the logs of the run are joined.
     """
 
     _: KW_ONLY
@@ -175,6 +180,7 @@ class Account:
     run_bounds: tuple[int, ...] = field(default=(), kw_only=True, compare=False)
     is_converted: bool = field(default=False, kw_only=True, compare=False)
     proposal: Proposal | None = field(default=None, kw_only=True, compare=False)
+    unmatched: Any = field(default=None, kw_only=True, compare=False, repr=False)
 
     def with_notes(self, notes: Iterable[str]) -> Account:
         """Returns the account with some more notes."""
@@ -235,6 +241,12 @@ def rank_unmatched(likeness: float, count: int) -> tuple[float, int, float]:
     """
     group = SAME_START if SAME_START <= likeness < NEAR_MISS else likeness
     return -group, count, -likeness
+
+
+def list_lost(accounts: Iterable[Account]) -> list[Shape]:
+    """Returns the shapes of the lines that count as events which could not be read."""
+    shapes = (shape for account in accounts for shape in account.shapes)
+    return [shape for shape in shapes if shape.fields and not shape.is_stray]
 
 
 def has_other_lines(accounts: Iterable[Account]) -> bool:
@@ -369,4 +381,5 @@ def _shape_from_json(entry: Any) -> Shape:
         str(entry["place"]),
         int(entry["count"]),
         tuple(map(str, entry["fields"])),
+        is_stray=entry.get("stray") is True,
     )

@@ -320,6 +320,11 @@ class Ledger(Rejects):
             [line for skipped in self.skipped if skipped.field is None for line in skipped.lines],
         )
 
+    def is_ignored(self, lines: Int64) -> Bool:
+        """Returns which of the lines count as ignored."""
+        is_ignored: Bool = self.status[lines - self.offset] == PASSED_OVER
+        return is_ignored
+
     def _mark(self, lines: Numbers, status: int) -> None:
         numbers = np.asarray(lines, np.int64)
 

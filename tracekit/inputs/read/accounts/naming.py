@@ -7,13 +7,15 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, Int64
 from tracekit.english.labels import CLOCK_SUFFIX, NAMED_LOCK
 from tracekit.english.lists import WORDS, word_list
 from tracekit.trace.columns import matching, numbers_of
 
 MAX_STARTS = 1000
 """Texts are first searched for the starts of the names, unless more than this many differ."""
+REPLICATION = r"(?i)replicat|\bappl(?:y|ies|ied|ying)\b|\bcommit"
+"""Is found in the lines in which a server passes a write on, or applies it."""
 _LINK = r"""["'\s]*[=:#\[ ]["'\s]*"""
 _LABELLED = "\x01"
 _FILLER = re.compile("|".join(word_list("fillers")))
@@ -66,14 +68,18 @@ def names_some_lock(text: str) -> bool:
 
 
 def naming(texts: pa.Array, names: Collection[str], role: str) -> Bool:
-    """Returns which texts have one of the names as a value. O(bytes).
+    """Returns which texts have one of the names as a value."""
+    return np.bincount(find_names(texts, names, role)[0], minlength=len(texts)) > 0
+
+
+def find_names(texts: pa.Array, names: Collection[str], role: str) -> tuple[Int64, pa.Array]:
+    """Returns a position and a name for each time that a text has one as a value. O(bytes).
 
     role: of ``words.toml``. A number or a small word could be anything, so it counts only after one
         of its labels.
     """
-    rows = np.zeros(len(texts), np.bool_)
     if not len(texts) or not names:
-        return rows
+        return np.zeros(0, np.int64), pa.array([], pa.string())
     telling = [
         name for name in names if re.search(r"[^\W\d]", name) and not _FILLER.fullmatch(name)
     ]
@@ -84,14 +90,20 @@ def naming(texts: pa.Array, names: Collection[str], role: str) -> Bool:
         texts, rf"{labels_of(role)}{_LINK}([^\s,;=\]\"'])", rf" {_LABELLED}\1"
     )
     values = pc.replace_substring_regex(marked, r""""[^"]*"\s*:|[\w.-]+=""", " ")
+    rows, found = [], []
     for separators in (r"""[\s,;=()\[\]{}<>"'|?&]+""", r"""[\s,;=()\[\]{}<>"'|?&/:]+"""):
         tokens = pc.split_pattern_regex(values, separators)
-        is_name = pc.is_in(
-            pc.utf8_rtrim(tokens.flatten(), ".:!"), value_set=wanted.cast(tokens.type.value_type)
-        )
+        words = pc.utf8_rtrim(tokens.flatten(), ".:!")
+        is_name = pc.is_in(words, value_set=wanted.cast(words.type))
         owners = numbers_of(pc.list_parent_indices(tokens))
-        rows[candidates[owners[numbers_of(is_name)]]] = True
-    return rows
+        rows.append(candidates[owners[numbers_of(is_name)]])
+        found.append(pc.utf8_ltrim(words.filter(is_name), _LABELLED))
+    return np.concatenate(rows), pa.concat_arrays(found)
+
+
+def any_word(words: str) -> str:
+    """Returns an RE2 expression for a text with one of some words, in any letter case."""
+    return rf"(?i)(?:^|[^a-z])(?:{'|'.join(words.split())})(?:[^a-z]|$)"
 
 
 def _may_name(texts: pa.Array, telling: Collection[str], role: str) -> Bool:

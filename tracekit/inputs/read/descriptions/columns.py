@@ -60,8 +60,8 @@ class Columns:
             columns = self.at(rows, names)
         return {name: cells.only(~cells.among((NULL,))) for name, cells in columns.items()}
 
-    def others_at(self, rows: Int64, known: Collection[str]) -> dict[str, Values]:
-        """Returns the columns that some rows have beside the known ones."""
+    def list_names(self, rows: Int64) -> list[str]:
+        """Returns the names of the columns that some rows may have."""
         log = self.log
         names = list(log.header.names) if log.header else []
         if log.has_lines or log.records is None:
@@ -69,8 +69,12 @@ class Columns:
             names += [*_list_json_keys(texts), *_list_pair_keys(texts)]
         else:
             names += log.records.names
-        keys = list(filter(str.isidentifier, dict.fromkeys(names)))[:MAX_KEYS]
-        keys = [key for key in keys if key not in known]
+        return list(filter(str.isidentifier, dict.fromkeys(names)))[:MAX_KEYS]
+
+    def others_at(self, rows: Int64, known: Collection[str]) -> dict[str, Values]:
+        """Returns the columns that some rows have beside the known ones."""
+        log = self.log
+        keys = [key for key in self.list_names(rows) if key not in known]
         if log.header and log.records is None:
             lines = Rows(log.numbers, log.texts)
             log = replace(log, records=read_csv_records(lines, log.header, keys, log.name))

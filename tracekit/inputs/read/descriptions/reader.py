@@ -30,6 +30,7 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 from tracekit.inputs.read.descriptions.doubts.statuses import offer_statuses
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
 from tracekit.inputs.read.descriptions.doubts.unnamed_clients import doubt_one_client
+from tracekit.inputs.read.descriptions.doubts.unread_fields import UnreadFields
 from tracekit.inputs.read.descriptions.doubts.unselected_rows import (
     add_new_kinds,
     add_unselected,
@@ -55,6 +56,10 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.read.descriptions.doubts.stray_lines import (
+    collect_unmatched,
+    settle_strays,
+)
 
 Reread = Callable[..., list[Trace]]
 
@@ -175,14 +180,32 @@ class _MatchedLog:
             read_run = partial(_read_one, reread, number)
             new_guesses = partial(Guesses, self.mapping, read_run, log.scope)
             build = partial(_rebuild, trace, self.path, self.translator, new_guesses)
+            unread = UnreadFields(log, self.description, self.matches, own, build)
             inferred = (
                 *trace.inferred,
                 *tests.guesses,
                 *late_lines.doubt(own, build),
                 *self.empty_cells.doubt(own, build),
+                *unread.doubt(has_siblings=len(self.mapping.layout.file_names) > 1),
+                *doubt_one_client(self.description, self.matches, own, new_guesses(), log, build),
             )
-            finished.append(tests.mark(replace(trace, inferred=inferred), number, own))
+            marked = tests.mark(replace(trace, inferred=inferred), number, own)
+            finished.append(self._with_unmatched(marked, number, own))
         return finished
+
+    def _with_unmatched(self, trace: Trace, number: int, events: Events) -> Trace:
+        """Hands on the lines of a run that nothing has accounted for, so that strays can be found."""
+        log = self.log
+        is_left = self.is_free & (self.fields.runs == number) & log.scope.owns(log.numbers)
+        is_left[self.leftovers.rows] = False
+        if self.mapping.drafted:  # Its `harmless` patterns are applied by the ledger.
+            is_left &= ~self.ledger.is_ignored(log.numbers)
+        if not is_left.any() and not log.scope.is_chunked:
+            return trace
+        rows = np.flatnonzero(is_left)
+        unmatched = collect_unmatched(log, self.description, self.matches, rows, events)
+        trace = replace(trace, accounts=(replace(trace.accounts[0], unmatched=unmatched),))
+        return settle_strays(trace) if log.scope.is_chunked else trace
 
     def _translate(self, batches: Iterable[Batch]) -> Events:
         """Returns the events that some matched lines stand for."""
@@ -210,7 +233,6 @@ class _MatchedLog:
             guesses.made += doubt_long_names(self.description, guesses)
             guesses.made += offer_statuses(self.description, events, guesses)
             guesses.made += doubt_endings(self.description, self.matches)
-            guesses.made += doubt_one_client(log, self.description, self.matches, events, guesses)
 
         near_rows = self.leftovers.near_rows
         near_rows = near_rows[self.fields.runs[near_rows] == number]

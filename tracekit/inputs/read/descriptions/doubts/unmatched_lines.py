@@ -52,6 +52,12 @@ class Leftovers:
     new_kinds: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
 
     @property
+    def rows(self) -> Int64:
+        """All of them, in no order."""
+        near = [some.covered for some in self.near_misses]
+        return np.concatenate([*near, self.misfits, self.undecoded, self.broken, self.new_kinds])
+
+    @property
     def near_rows(self) -> Int64:
         """The rows of all near misses, in order."""
         return unique(np.concatenate([self.misfits[:0], *(some.rows for some in self.near_misses)]))

@@ -32,6 +32,7 @@ from tracekit.trace.provenance.marks import UNLINKED
 from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import NAMES
+lazy from tracekit.inputs.read.descriptions.doubts.stray_lines import settle_strays
 
 
 def link_run(trace: Trace) -> Trace:
@@ -68,7 +69,11 @@ def _link(trace: Trace) -> Trace:
     if len(facts["undescribed"]) == 1:
         trace = _doubt_missing_decisions(trace, facts["undescribed"][0], known)
     trace = doubt_single_process(trace, facts["compares"], known - active.keys())
-    return doubt_votes_for_zero(trace, known) if trace.run.is_described else trace
+    if trace.run.is_described:
+        trace = doubt_votes_for_zero(trace, known)
+    if any(account.unmatched for account in trace.accounts):
+        trace = settle_strays(trace)
+    return trace
 
 
 def _strings(trace: Trace, name: str) -> Values:

@@ -17,9 +17,9 @@ from tracekit.base.words import clean, shorten
 from tracekit.inputs.parse.numbers import without_separators
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.leftovers import mask, mask_names_too, signs_in
-from tracekit.inputs.read.accounts.naming import CLOCKS, labels_of, naming
+from tracekit.inputs.read.accounts.naming import CLOCKS, REPLICATION, any_word, labels_of, naming
 from tracekit.inputs.read.drafts.echoes import REQUEST_ID, is_client, request_ids
-from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named, listed, words
+from tracekit.inputs.read.drafts.guesses import has_word, is_named, listed, words
 from tracekit.inputs.read.drafts.log_columns import LogColumns, OpenQuestion
 from tracekit.inputs.read.drafts.omissions.evidence import find_unread
 from tracekit.inputs.read.drafts.parts import Part
@@ -44,14 +44,13 @@ SUBJECT_WORDS = {
 """By field, its subject and the words that show it, whatever the verb beside them."""
 MAIN_FIELDS = ("f", "lock.name", "commit.decision", "smr.command", "raft.role")
 """For each subject but clocks, whose absence shows anyway, a field that its checks read."""
-REPLICATION = r"(?i)replicat|\bappl(?:y|ies|ied|ying)\b|\bcommit"
 _INDEX = rf"""{labels_of("smr.index")}["'\s]*[=:# ]\s*\d"""
 _IS_SET = r"""["']? ?[=:] ?[\w"']"""
 _COMMAND = r"""(?i)(?:^|[^a-z])(?:command|cmd)["']?[=: ]"""
 
 
 def _any_word(spec: str) -> str:
-    return rf"(?i)(?:^|[^a-z])(?:{any_of(spec).pattern})(?:[^a-z]|$)"
+    return any_word(" ".join(listed(spec)))
 
 
 def _with_labels(log: LogColumns, parts: Sequence[Part]) -> pa.Array:

@@ -1,0 +1,215 @@
+"""Reads stray lines as clients' calls, to see whether they could remove a violation.
+
+    ann put x 1
+    bob del x           no template reads this line, but it may explain the next one
+    ann get x nil
+    ann put x 2
+    ann get x 1         it cannot explain this one, which stays a stale read
+
+Nobody knows just what such a call did. So the other reading does not add it, but forgets the results
+that it may have influenced: they count as unknown. Of a lock, it forgets the holds during which the
+line was written. A violation that remains does not depend on any stray.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+lazy import pandas as pd
+
+from tracekit.base.arrays import Bool, Int64, combine_codes
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Key, worded
+from tracekit.english.lists import WORDS
+from tracekit.english.outcomes import TROUBLE_WORDS
+from tracekit.history.intervals import READS
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.naming import any_word
+from tracekit.trace.columns import from_arrow, matching
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+NEVER = 2**62
+NIL = "null"
+ANY_VALUE = "\0"
+"""What a call may have written if its line does not say."""
+OF_WAITERS = r"wait\w* try\w* tries retry\w* attempt\w* wants? request\w* ask\w* busy denied"
+"""The words of a process that does not hold the lock yet."""
+
+
+@immutable
+class StrayCalls:
+    """The strays of one log, each with a key or a lock that it names.
+
+    column: `key` or `lock.name`.
+    read_words: the words that only the templates of reads have.
+    """
+
+    source: str
+    column: str
+    numbers: Int64
+    texts: pa.Array
+    names: pa.Array
+    read_words: Sequence[str]
+
+    def only_updates(self) -> StrayCalls:
+        """Leaves out reads, and attempts to take a lock. They change nothing for others."""
+        if self.column == "key":
+            updates = [words for f, words in WORDS["calls"].items() if f != "read"]
+            reads = " ".join([WORDS["calls"]["read"], *map(re.escape, self.read_words)])
+            keep = ~self.have(reads) | self.have(" ".join(updates))
+        else:
+            keep = ~self.have(OF_WAITERS) | self.have(WORDS["verbs"]["lock"]["release"])
+        return replace(
+            self,
+            numbers=self.numbers[keep],
+            texts=self.texts.filter(keep),
+            names=self.names.filter(keep),
+        )
+
+    def have(self, words: str) -> Bool:
+        """Returns which lines have one of some words. A single letter is more likely a name."""
+        return matching(self.texts, any_word(" ".join(one for one in words.split() if one[1:])))
+
+
+def doubt_stray_calls(run: Trace, strays: Sequence[StrayCalls]) -> Iterator[Guess]:
+    """Yields the guess that the strays are not calls, if some of them could be updates."""
+    updates = [some for some in map(StrayCalls.only_updates, strays) if len(some.numbers)]
+    if not updates:
+        return
+    first = updates[0]
+    thing = "key" if first.column == "key" else "lock"
+    # The line itself is listed in the account, which knows what may be quoted.
+    other = Alternative(
+        "such lines are calls",
+        f"{first.source}:{first.numbers[0]} may be about a {thing} of the run",
+        worded("give them a template", "give them a template, as in --line 'TEXT => VERB'"),
+        partial(_without_influenced, run, updates),
+        reverses=(VIOLATION,),
+        fields=tuple({"f" if some.column == "key" else some.column for some in updates}),
+    )
+    chosen = "lines that match no template change nothing"
+    declare = worded("describe them with => ignore", "add --line 'TEXT => ignore'")
+    yield Guess(
+        Assumed.READER, chosen, "assumed", declare, [other], key=Key.STRAY_LINES, mapping=""
+    )
+
+
+def _without_influenced(run: Trace, strays: Sequence[StrayCalls]) -> Trace:
+    """Returns the run without the results and holds that the strays may have influenced."""
+    clock = run.get("time_ns") or run.get("index")
+    times = (
+        clock.array if clock is not None and clock.filled.all() else np.zeros(len(run), np.int64)
+    )
+    if of_keys := [some for some in strays if some.column == "key"]:
+        is_unknown = _find_results(run, times, of_keys)
+        run = replace(run, kind=np.where(is_unknown, Kind.INFO, run.kind).astype(run.kind.dtype))
+    if of_locks := [some for some in strays if some.column != "key"]:
+        names = _strings(run, "name").only(~_find_holds(run, times, of_locks))
+        run = replace(run, columns={**run.columns, "name": from_arrow(names.texts())})
+    return run
+
+
+def _find_results(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Bool:
+    """Returns the responses that may have seen the effect of a stray."""
+    caller = combine_codes(run.process, _strings(run, "op").codes + 1)
+    calls = pd.DataFrame({"name": _texts(run, "key"), "f": _texts(run, "f"), "end": times})
+    calls["start"] = calls.groupby(caller).end.shift(fill_value=-NEVER)
+    calls["f"] = calls.f.where(calls.f != "").groupby(caller).ffill()
+    calls["name"] = calls.name.where(calls.name != "").groupby(caller).ffill().fillna("")
+    is_read = calls.f.isin(READS)
+    calls["value"] = pd.Series(_texts(run, "value")).replace("", NIL).str.strip('"')
+    calls = calls[run.is_kind(Kind.OK, Kind.FAIL) & calls.f.notna()]
+    is_write = (calls.f == "write") & run.is_kind(Kind.OK)[calls.index]
+    longest = (calls.end - calls.start)[calls.start > -NEVER].to_numpy().max(initial=0)
+
+    # A write that ended before a call began hides whatever had ended before that write.
+    writes = calls[is_write].rename(columns={"end": "at", "start": "weight"})
+    results = calls[~is_write].copy()
+    results["since"] = _find_heaviest(writes, results.assign(at=results.start - 1), ["name"])
+    results["at"] = results.end
+
+    updates = pd.concat([_describe_updates(run, times, some, longest) for some in strays])
+    if "key" not in run:  # A transaction has its keys inside its value.
+        updates["name"] = ""
+    is_register = calls.f.isin([*READS, "write", "delete", "cas"]).all()
+    is_plain = is_read[results.index] & is_register
+    of_any = updates[updates.value == ANY_VALUE]
+    reach = np.maximum(
+        _find_heaviest(updates, results, ["name", "value"]),
+        _find_heaviest(of_any, results, ["name"]),
+    )
+    reach = np.where(is_plain, reach, _find_heaviest(updates, results, ["name"]))
+    is_influenced = np.zeros(len(run), np.bool_)
+    is_influenced[results.index] = (reach > -NEVER) & (reach >= results.since)
+    return is_influenced
+
+
+def _describe_updates(run: Trace, times: Int64, strays: StrayCalls, longest: int) -> pd.DataFrame:
+    """Returns each value that a stray may have written, with the bounds of that call."""
+    updates = _locate(run, times, strays)
+    updates["at"] -= longest
+    may_be_open = matching(strays.texts, f"(?i){TROUBLE_WORDS}")
+    updates.loc[may_be_open, ["at", "weight"]] = -NEVER, NEVER
+
+    words = pc.split_pattern_regex(strays.texts, r"""[\s,;=:()\[\]{}<>"'|]+""")
+    values = pd.Series(words.to_pylist()).explode()
+    values = values[values.isin(set(_texts(run, "value")) - {""})]
+    writes = strays.have(rf"{WORDS['calls']['write']} writing")
+    values = values[writes[values.index]]
+    deletes = strays.have(WORDS["calls"]["delete"])
+    unstated = updates[deletes | ~updates.index.isin(values.index)]
+    unstated = unstated.assign(value=np.where(deletes[unstated.index], NIL, ANY_VALUE))
+    return pd.concat([updates.loc[values.index].assign(value=values.to_numpy()), unstated])
+
+
+def _find_holds(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Bool:
+    """Returns the events of a lock from each grant to the next, if a stray lies between the two."""
+    events = pd.DataFrame({"name": _texts(run, "lock.name"), "time": times})
+    events["granted"] = events.time.astype("Int64").where(run.named("lock.grant"))
+    events = events[run.named("lock.grant", "lock.release")].sort_values("time", kind="stable")
+    grants = events.groupby("name").granted
+    since = grants.ffill().fillna(-NEVER)
+    events["at"] = grants.shift(-1).groupby(events.name).bfill().fillna(NEVER).astype(np.int64)
+    lines = pd.concat([_locate(run, times, some) for some in strays])
+    is_influenced = np.zeros(len(run), np.bool_)
+    reach = _find_heaviest(lines, events.assign(at=events["at"] - (events["at"] > since)), ["name"])
+    is_influenced[events.index] = (reach > -NEVER) & (reach >= since)
+    return is_influenced
+
+
+def _locate(run: Trace, times: Int64, strays: StrayCalls) -> pd.DataFrame:
+    """Bounds the time of each stray by the events on the lines around it: `at` and `weight`."""
+    rows = np.flatnonzero(_strings(run, "source").among([strays.source]))
+    line = run.get("line")
+    lines = rows if line is None else line.array[rows]
+    logged = pd.Series(times[rows]).groupby(lines).max()
+    after = np.searchsorted(logged.index, strays.numbers)
+    bounds = np.concatenate([[-NEVER], logged, [NEVER]])
+    if not logged.is_monotonic_increasing:  # Such lines say nothing about their neighbors' times.
+        bounds, after = np.array([-NEVER, NEVER]), np.zeros_like(after)
+    return pd.DataFrame(
+        {"name": strays.names.to_pylist(), "at": bounds[after], "weight": bounds[after + 1]}
+    )
+
+
+def _find_heaviest(table: pd.DataFrame, queries: pd.DataFrame, by: list[str]) -> Int64:
+    """Returns for each query the largest `weight` among the rows that agree in `by`, up to its `at`."""
+    table = table[[*by, "at", "weight"]].astype(dict.fromkeys(by, str)).sort_values("at")
+    table["weight"] = table.groupby(by).weight.cummax().astype("Int64")
+    ordered = queries[[*by, "at"]].astype(dict.fromkeys(by, str)).sort_values("at")
+    weights = pd.merge_asof(ordered, table, on="at", by=by).weight.set_axis(ordered.index)
+    return weights.reindex(queries.index).to_numpy(np.int64, na_value=-NEVER)
+
+
+def _strings(run: Trace, name: str) -> Values:
+    return Values.of_column(run.get(name), len(run))
+
+
+def _texts(run: Trace, name: str) -> np.ndarray:
+    return _strings(run, name).texts().fill_null("").to_numpy(zero_copy_only=False)

@@ -1,0 +1,285 @@
+"""Keeps a run from being accused because its templates leave a part of each line unread.
+
+    shard=users n1 leads term 1         Without the shard, term 1 seems to have two leaders.
+    shard=orders n2 leads term 1
+    bob put x 2 status=error            Without the status, this write seems to have succeeded.
+
+So a violation stands only if it remains when such a field is taken for the group or key, the
+outcome, or the value. Most fields mean nothing, so each reading needs a sign: the field's name, or
+values that recur and that fit it.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, unique
+from tracekit.base.spelling import letters_of, split_words
+from tracekit.base.statements import Assumed, Key
+from tracekit.base.words import clean
+from tracekit.english.labels import ERROR_NAMES
+from tracekit.english.lists import WORDS, word_list
+from tracekit.english.outcomes import (
+    FALSE,
+    SUCCESS,
+    Meaning,
+    find_meaning,
+    sounds_like_failure,
+)
+from tracekit.history.intervals import READS
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.descriptions.columns import Columns
+from tracekit.inputs.read.descriptions.doubts.unnamed_clients import is_name
+from tracekit.inputs.read.descriptions.events import select
+from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate
+from tracekit.inputs.read.descriptions.matching.lines import Matches
+from tracekit.inputs.read.language.description import (
+    INSTANCES,
+    RESPONSES,
+    Description,
+    stands_for_outcome,
+)
+from tracekit.inputs.read.mappings.events.from_rows import Events
+from tracekit.trace.columns import matching
+from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.trace import OUTCOME_WORD, Trace
+
+FIRST_EVENTS = 1000
+"""A field without a telling name is judged by this many events."""
+SCOPES = "scope part raft.group"
+OTHER_ROLES = (
+    "process client thread replica.server level to from peer op message f name duration time"
+)
+"""The roles of ``words.toml`` whose fields do say, and do not say, what an event is about."""
+_FAILURE = "fail(?:ed|ure)?|error|timed out|timeout|refused|rejected|denied|aborted"
+FAILED = rf"""(?i)(?:^|[^\w="./-])(?:{_FAILURE})(?:[^\w="]|$)"""
+"""Finds a failure in the rest of a line, unless it is the label or the value of a field."""
+AGREEMENT = 0.9
+
+
+class UnreadFields:
+    """The fields in the lines of one run's events that no template reads.
+
+    build: makes a run of other events.
+    has_siblings: whether the run has more logs, which may have other values.
+    """
+
+    def __init__(
+        self,
+        log: DescribedLog,
+        description: Description,
+        matches: Sequence[Matches],
+        events: Events,
+        build: Callable[[Events], Trace],
+    ) -> None:
+        self.log = log
+        self.description = description
+        self.matches = [some for some in matches if some.line.has_events and len(some.rows)]
+        self.events = events
+        self.build = build
+        self.is_read = events.column("f").among(READS) & events.columns["kind"].among(("ok",))
+
+    def doubt(self, *, has_siblings: bool) -> Iterator[Guess]:
+        """Yields a guess for each field that has a sign of meaning something."""
+        if not len(self.events.rows):
+            return
+        if (has_failed := isin(self.events.rows, self._search_rests(FAILED))).any():
+            advice = "put a template for such lines first, with the verb `info` or `ignore`"
+            other = self._as_failures(has_failed, "the rest of a line says that it failed", advice)
+            chosen = "the text after a template's end does not matter"
+            yield _guess(chosen, "end the template with {...}", [other])
+
+        for name in self._list_unread():
+            others = [
+                *self._as_outcome(name),
+                *self._as_value(name),
+                *self._as_scope(name, has_siblings=has_siblings),
+            ]
+            if others:
+                declare = clean(f"add --line '* => note={{{name}}}'")
+                yield _guess(clean(f"`{name}` does not matter"), declare, others)
+
+    def _search_rests(self, expression: str) -> Int64:
+        """Returns the rows in which the text behind the template's match has an expression."""
+        of_text = (some for some in self.matches if not some.selector)
+        found = [some.rows[matching(some.behind, expression)] for some in of_text]
+        return np.concatenate([self.events.rows[:0], *found])
+
+    def _list_unread(self) -> list[str]:
+        """Returns the names of the fields that the description neither uses nor spells out."""
+        description = self.description
+        # A field such as `error` may be on only a few lines.
+        rare = self._search_rests("(?i)err|exception|status")[:FIRST_EVENTS]
+        names = Columns(self.log).list_names(unique(concat(self.events.rows[:FIRST_EVENTS], rare)))
+        selecting = (name for some in self.matches if some.selector for name in some.selector.names)
+        used = set(map(letters_of, [*description.references, *selecting]))
+
+        def is_spelled_out(name: str) -> bool:
+            is_only_marked = not description.is_read(name, description.events)
+            own = rf"\W*\{{{re.escape(name)}\}}" if is_only_marked else "(?!)"
+            label = rf"(?<!\w){re.escape(name)}(?!{own})\"? ?[=:]"
+            return any(re.search(label, line.template) for line in description.templates)
+
+        return [name for name in names if letters_of(name) not in used and not is_spelled_out(name)]
+
+    def _look_up(self, name: str, rows: Int64) -> Values:
+        return deduplicate(Columns(self.log).cells_at(rows, [name])[name]).without_unused()
+
+    def _as_outcome(self, name: str) -> Iterator[Alternative]:
+        """A compare-and-set may fail without an error, and then has a flag that is false."""
+        is_cas = self.events.column("f").among(("cas",))
+        is_outcome = stands_for_outcome(name) or SUCCESS.fullmatch(name)
+        if not is_outcome and not is_cas.any():
+            return
+        if (
+            not is_outcome
+            and not self._look_up(name, self.events.rows[is_cas][:1])
+            .map(str.lower)
+            .among(("true", "false"))
+            .all()
+        ):
+            return
+        words = self._look_up(name, self.events.rows)
+        is_error = not ERROR_NAMES.isdisjoint(split_words(name))
+        failures = [word for word in words.labels if _is_failure(word, is_error=is_error)]
+        has_failed = words.among(failures) & (is_cas | bool(is_outcome))
+        if has_failed.any():
+            advice = clean(f"write outcome={{{name}}} after the verb")
+            yield self._as_failures(has_failed, "it says that a call failed", advice)
+
+    def _as_failures(self, has_failed: Bool, reading: str, advice: str) -> Alternative:
+        evidence = f"{self.log.place(self.events.rows[has_failed.argmax()])} shows a failure"
+        reread = partial(_build_with_failures, self.build, self.events, has_failed)
+        return Alternative(reading, evidence, advice, reread, reverses=(VIOLATION,))
+
+    def _as_value(self, name: str) -> Iterator[Alternative]:
+        if not _is_named(name, "answer") or not self.is_read.any():
+            return
+        value = self.events.column("value")
+        results = self._look_up(name, self.events.rows).only(self.is_read).without_unused()
+        are_written = results.among(value.only(~self.is_read).without_unused().labels)
+        if are_written.any() and not results.or_else(value).texts().equals(value.texts()):
+            events = _with_column(self.events, "value", results.or_else(value))
+            yield Alternative(
+                "it is the result of a read",
+                "it has values that were written",
+                clean(f"write value={{{name}}} after `read`"),
+                partial(self.build, events),
+                reverses=(PASS, VIOLATION),
+                fields=("f",),
+            )
+
+    def _as_scope(self, name: str, *, has_siblings: bool) -> Iterator[Alternative]:
+        """Yields the reading in which a field is a group, or a part of each key, lock or id."""
+        is_named_so = _is_named(name, SCOPES)
+        has_other_role = _is_named(name, OTHER_ROLES) or letters_of(name) in word_list("measures")
+        if not is_named_so and (has_other_role or stands_for_outcome(name)):
+            return
+        fields = {
+            column: field
+            for _, clause in self.description.events
+            for field, column in clause.verb.fields.items()
+            if column in INSTANCES
+        }
+        events = (
+            self.events
+            if is_named_so
+            else select(self.events, np.arange(len(self.is_read))[:FIRST_EVENTS])
+        )
+        cells = self._look_up(name, events.rows)
+        may_lack = (
+            events.columns["kind"].among((*RESPONSES, "crash", "restart"))
+            & ~events.column("f").present
+        )
+        if not fields or not cells.present.any() or not (cells.present | may_lack).all():
+            return
+
+        if is_named_so:
+            first = self.log.scope.memory.setdefault(f"first {name}", cells.labels[0])
+            divides = cells.labels != [first] or has_siblings
+        else:
+            divides = _divides(cells, events, list(fields))
+        if divides and _keeps_reads_with_writes(cells, events):
+            column, field = next(iter(fields.items()))
+            rest = f"/{{{field}}}" if column in self.description.evidence else ""
+            yield Alternative(
+                f"it is {'a part of ' if rest else ''}the {field}",
+                "no template reads it, and it may tell the events apart",
+                clean(f"write {field}={{{name}}}{rest} after each verb"),
+                partial(self._build_with_scope, name, list(fields)),
+                reverses=(VIOLATION,),
+                fields=tuple(fields),
+            )
+
+    def _build_with_scope(self, name: str, columns: Sequence[str]) -> Trace:
+        events = self.events
+        scopes = self._look_up(name, events.rows)
+        for column in columns:
+            own = events.column(column)
+            joined = (
+                Values.joined([scopes.texts(), "/", own.texts()]) if own.present.any() else scopes
+            )
+            events = _with_column(events, column, joined)
+        return self.build(events)
+
+
+def _guess(chosen: str, declare: str, others: Sequence[Alternative]) -> Guess:
+    return Guess(
+        Assumed.READER, chosen, "assumed", declare, others, key=Key.UNREAD_PARTS, mapping=""
+    )
+
+
+def _is_named(name: str, roles: str) -> bool:
+    names = {letters_of(name), letters_of(name.rpartition(".")[2])}
+    return any(not names.isdisjoint(WORDS["columns"][role].split()) for role in roles.split())
+
+
+def _is_failure(word: str, *, is_error: bool) -> bool:
+    meaning = find_meaning(word)
+    if is_error:
+        return meaning is not Meaning.OK and word not in ("0", "-") and not FALSE.fullmatch(word)
+    return meaning.plain is not Meaning.OK or (
+        sounds_like_failure(word) and not word[1:].isdecimal()
+    )
+
+
+def _divides(cells: Values, events: Events, columns: Sequence[str]) -> bool:
+    """Whether a field has a few names that recur, and that no other field of the events decides."""
+    if not 1 < len(cells.labels) <= cells.present.sum() / 2 or not all(map(is_name, cells.labels)):
+        return False
+    for column in ("process", "f", "name", *columns):
+        causes = deduplicate(events.column(column)).codes[cells.present] + 1
+        if len(unique(combine_codes(causes, cells.codes[cells.present]))) == len(unique(causes)):
+            return False
+    return True
+
+
+def _keeps_reads_with_writes(cells: Values, events: Events) -> bool:
+    """Whether reads return what was written under the same value of a field, as with a key."""
+    value = deduplicate(events.column("value"))
+    is_read = events.column("f").among(READS) & value.present
+    is_write = events.column("f").among(("write",)) & value.present
+    plain = combine_codes(deduplicate(events.column("key")).codes + 1, value.codes + 1)
+    scoped = combine_codes(plain, cells.codes + 1)
+    seen = isin(plain[is_read], plain[is_write]).sum()
+    return bool(isin(scoped[is_read], scoped[is_write]).sum() >= AGREEMENT * seen)
+
+
+def _with_column(events: Events, name: str, values: Values) -> Events:
+    return replace(events, columns={**events.columns, name: deduplicate(values)})
+
+
+def _build_with_failures(
+    build: Callable[[Events], Trace], events: Events, has_failed: Bool
+) -> Trace:
+    """A call that failed may have taken effect. Any other step that failed has not happened."""
+    kind = events.columns["kind"]
+    unknown = Values.constant("info", len(kind)).only(has_failed & kind.among(("ok",)))
+    events = _with_column(events, "kind", unknown.or_else(kind))
+    if OUTCOME_WORD in events.columns:
+        events = _with_column(events, OUTCOME_WORD, events.columns[OUTCOME_WORD].only(~has_failed))
+    is_kept = ~has_failed | kind.among(("invoke", *RESPONSES))
+    return build(select(events, np.flatnonzero(is_kept)))
