@@ -40,7 +40,8 @@ def may_end_wait(shape: Shape, account: Account, overdue: Overdue, logs: Logs) -
     is_ordered = first_open in log.rows or stretch.times is not None
     if is_ordered and not is_alike[start:].any():
         return False
-    return any(_may_close(clause, work) for clause in clauses)
+    may_be_response = shape.is_stray and "f" in shape.fields
+    return may_be_response or any(_may_close(clause, work) for clause in clauses)
 
 
 def _find_meanings(text: str, account: Account) -> list[Clause]:

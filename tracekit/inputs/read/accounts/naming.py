@@ -80,9 +80,7 @@ def find_names(texts: pa.Array, names: Collection[str], role: str) -> tuple[Int6
     """
     if not len(texts) or not names:
         return np.zeros(0, np.int64), pa.array([], pa.string())
-    telling = [
-        name for name in names if re.search(r"[^\W\d]", name) and not _FILLER.fullmatch(name)
-    ]
+    telling = list(filter(is_telling, names))
     candidates = np.flatnonzero(_may_name(texts, telling, role))
     texts = texts.take(candidates)
     wanted = pa.array([*telling, *(_LABELLED + name for name in names)], pa.string())
@@ -99,6 +97,11 @@ def find_names(texts: pa.Array, names: Collection[str], role: str) -> tuple[Int6
         rows.append(candidates[owners[numbers_of(is_name)]])
         found.append(pc.utf8_ltrim(words.filter(is_name), _LABELLED))
     return np.concatenate(rows), pa.concat_arrays(found)
+
+
+def is_telling(name: str) -> bool:
+    """Whether a name is neither a number nor a small word."""
+    return bool(re.search(r"[^\W\d]", name)) and not _FILLER.fullmatch(name)
 
 
 def any_word(words: str) -> str:

@@ -56,10 +56,8 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import Trace
-lazy from tracekit.inputs.read.descriptions.doubts.stray_lines import (
-    collect_unmatched,
-    settle_strays,
-)
+lazy from tracekit.inputs.read.descriptions.doubts.strays.names import settle_strays
+lazy from tracekit.inputs.read.descriptions.doubts.strays.signs import collect_unmatched
 
 Reread = Callable[..., list[Trace]]
 
@@ -175,6 +173,7 @@ class _MatchedLog:
             traces = _with_run_bounds(traces, log, fields.runs)
 
         finished = []
+        has_siblings = len(self.mapping.layout.file_names) > 1
         for trace, (number, own) in zip(traces, events_by_run.items(), strict=True):
             # These guesses are tested by building the finished run again from other events.
             read_run = partial(_read_one, reread, number)
@@ -186,8 +185,8 @@ class _MatchedLog:
                 *tests.guesses,
                 *late_lines.doubt(own, build),
                 *self.empty_cells.doubt(own, build),
-                *unread.doubt(has_siblings=len(self.mapping.layout.file_names) > 1),
-                *doubt_one_client(self.description, self.matches, own, new_guesses(), log, build),
+                *unread.doubt(has_siblings=has_siblings),
+                *doubt_one_client(unread, self.mapping, has_siblings=has_siblings),
             )
             marked = tests.mark(replace(trace, inferred=inferred), number, own)
             finished.append(self._with_unmatched(marked, number, own))
@@ -205,7 +204,7 @@ class _MatchedLog:
         rows = np.flatnonzero(is_left)
         unmatched = collect_unmatched(log, self.description, self.matches, rows, events)
         trace = replace(trace, accounts=(replace(trace.accounts[0], unmatched=unmatched),))
-        return settle_strays(trace) if log.scope.is_chunked else trace
+        return settle_strays(trace) if unmatched and log.scope.is_chunked else trace
 
     def _translate(self, batches: Iterable[Batch]) -> Events:
         """Returns the events that some matched lines stand for."""

@@ -12,7 +12,7 @@ values that recur and that fit it.
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 
 import numpy as np
 
@@ -32,7 +32,6 @@ from tracekit.english.outcomes import (
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
-from tracekit.inputs.read.descriptions.doubts.unnamed_clients import is_name
 from tracekit.inputs.read.descriptions.events import select
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate
 from tracekit.inputs.read.descriptions.matching.lines import Matches
@@ -64,7 +63,6 @@ class UnreadFields:
     """The fields in the lines of one run's events that no template reads.
 
     build: makes a run of other events.
-    has_siblings: whether the run has more logs, which may have other values.
     """
 
     def __init__(
@@ -83,7 +81,10 @@ class UnreadFields:
         self.is_read = events.column("f").among(READS) & events.columns["kind"].among(("ok",))
 
     def doubt(self, *, has_siblings: bool) -> Iterator[Guess]:
-        """Yields a guess for each field that has a sign of meaning something."""
+        """Yields a guess for each field that has a sign of meaning something.
+
+        has_siblings: whether the run has more logs, in which a field may have other values.
+        """
         if not len(self.events.rows):
             return
         if (has_failed := isin(self.events.rows, self._search_rests(FAILED))).any():
@@ -92,7 +93,7 @@ class UnreadFields:
             chosen = "the text after a template's end does not matter"
             yield _guess(chosen, "end the template with {...}", [other])
 
-        for name in self._list_unread():
+        for name in self.names:
             others = [
                 *self._as_outcome(name),
                 *self._as_value(name),
@@ -108,24 +109,33 @@ class UnreadFields:
         found = [some.rows[matching(some.behind, expression)] for some in of_text]
         return np.concatenate([self.events.rows[:0], *found])
 
-    def _list_unread(self) -> list[str]:
-        """Returns the names of the fields that the description neither uses nor spells out."""
+    @cached_property
+    def names(self) -> list[str]:
+        """The names of the fields that the description neither uses nor spells out."""
         description = self.description
         # A field such as `error` may be on only a few lines.
         rare = self._search_rests("(?i)err|exception|status")[:FIRST_EVENTS]
-        names = Columns(self.log).list_names(unique(concat(self.events.rows[:FIRST_EVENTS], rare)))
+        rows = unique(concat(self.events.rows[:FIRST_EVENTS], rare))
+        names = Columns(self.log).list_names(rows)
+        if (records := self.log.records) and records.is_json:  # Nested members have longer names.
+            names = list(dict.fromkeys([*names, *records.list_filled(rows)]))
         selecting = (name for some in self.matches if some.selector for name in some.selector.names)
         used = set(map(letters_of, [*description.references, *selecting]))
 
         def is_spelled_out(name: str) -> bool:
-            is_only_marked = not description.is_read(name, description.events)
-            own = rf"\W*\{{{re.escape(name)}\}}" if is_only_marked else "(?!)"
-            label = rf"(?<!\w){re.escape(name)}(?!{own})\"? ?[=:]"
-            return any(re.search(label, line.template) for line in description.templates)
+            """Whether a template has the label, before fixed text or a placeholder that it reads."""
+            label = rf"""(?<!\w){re.escape(name)}"? ?[=:] ?["']?(?:\{{(\w*)|)"""
+            labels = (
+                one for line in description.lines for one in re.finditer(label, line.template)
+            )
+            return any(
+                one[1] is None or description.is_read(one[1], description.events) for one in labels
+            )
 
         return [name for name in names if letters_of(name) not in used and not is_spelled_out(name)]
 
-    def _look_up(self, name: str, rows: Int64) -> Values:
+    def look_up(self, name: str, rows: Int64) -> Values:
+        """Returns a field's values in some rows of the log."""
         return deduplicate(Columns(self.log).cells_at(rows, [name])[name]).without_unused()
 
     def _as_outcome(self, name: str) -> Iterator[Alternative]:
@@ -136,13 +146,13 @@ class UnreadFields:
             return
         if (
             not is_outcome
-            and not self._look_up(name, self.events.rows[is_cas][:1])
+            and not self.look_up(name, self.events.rows[is_cas][:1])
             .map(str.lower)
             .among(("true", "false"))
             .all()
         ):
             return
-        words = self._look_up(name, self.events.rows)
+        words = self.look_up(name, self.events.rows)
         is_error = not ERROR_NAMES.isdisjoint(split_words(name))
         failures = [word for word in words.labels if _is_failure(word, is_error=is_error)]
         has_failed = words.among(failures) & (is_cas | bool(is_outcome))
@@ -156,13 +166,13 @@ class UnreadFields:
         return Alternative(reading, evidence, advice, reread, reverses=(VIOLATION,))
 
     def _as_value(self, name: str) -> Iterator[Alternative]:
-        if not _is_named(name, "answer") or not self.is_read.any():
+        if not is_named(name, "answer") or not self.is_read.any():
             return
         value = self.events.column("value")
-        results = self._look_up(name, self.events.rows).only(self.is_read).without_unused()
+        results = self.look_up(name, self.events.rows).only(self.is_read).without_unused()
         are_written = results.among(value.only(~self.is_read).without_unused().labels)
         if are_written.any() and not results.or_else(value).texts().equals(value.texts()):
-            events = _with_column(self.events, "value", results.or_else(value))
+            events = with_column(self.events, "value", results.or_else(value))
             yield Alternative(
                 "it is the result of a read",
                 "it has values that were written",
@@ -174,8 +184,8 @@ class UnreadFields:
 
     def _as_scope(self, name: str, *, has_siblings: bool) -> Iterator[Alternative]:
         """Yields the reading in which a field is a group, or a part of each key, lock or id."""
-        is_named_so = _is_named(name, SCOPES)
-        has_other_role = _is_named(name, OTHER_ROLES) or letters_of(name) in word_list("measures")
+        is_named_so = is_named(name, SCOPES)
+        has_other_role = is_named(name, OTHER_ROLES) or letters_of(name) in word_list("measures")
         if not is_named_so and (has_other_role or stands_for_outcome(name)):
             return
         fields = {
@@ -189,7 +199,7 @@ class UnreadFields:
             if is_named_so
             else select(self.events, np.arange(len(self.is_read))[:FIRST_EVENTS])
         )
-        cells = self._look_up(name, events.rows)
+        cells = self.look_up(name, events.rows)
         may_lack = (
             events.columns["kind"].among((*RESPONSES, "crash", "restart"))
             & ~events.column("f").present
@@ -216,13 +226,13 @@ class UnreadFields:
 
     def _build_with_scope(self, name: str, columns: Sequence[str]) -> Trace:
         events = self.events
-        scopes = self._look_up(name, events.rows)
+        scopes = self.look_up(name, events.rows)
         for column in columns:
             own = events.column(column)
             joined = (
                 Values.joined([scopes.texts(), "/", own.texts()]) if own.present.any() else scopes
             )
-            events = _with_column(events, column, joined)
+            events = with_column(events, column, joined)
         return self.build(events)
 
 
@@ -232,9 +242,14 @@ def _guess(chosen: str, declare: str, others: Sequence[Alternative]) -> Guess:
     )
 
 
-def _is_named(name: str, roles: str) -> bool:
+def is_named(name: str, roles: str) -> bool:
     names = {letters_of(name), letters_of(name.rpartition(".")[2])}
     return any(not names.isdisjoint(WORDS["columns"][role].split()) for role in roles.split())
+
+
+def is_name(cell: str) -> bool:
+    """Whether a cell is like ``worker-2`` or ``Ann Lee``, and not a number or a sentence."""
+    return bool(re.fullmatch(r"[^\W\d][\w.@:-]*", cell)) or cell.istitle()
 
 
 def _is_failure(word: str, *, is_error: bool) -> bool:
@@ -268,7 +283,7 @@ def _keeps_reads_with_writes(cells: Values, events: Events) -> bool:
     return bool(isin(scoped[is_read], scoped[is_write]).sum() >= AGREEMENT * seen)
 
 
-def _with_column(events: Events, name: str, values: Values) -> Events:
+def with_column(events: Events, name: str, values: Values) -> Events:
     return replace(events, columns={**events.columns, name: deduplicate(values)})
 
 
@@ -278,8 +293,8 @@ def _build_with_failures(
     """A call that failed may have taken effect. Any other step that failed has not happened."""
     kind = events.columns["kind"]
     unknown = Values.constant("info", len(kind)).only(has_failed & kind.among(("ok",)))
-    events = _with_column(events, "kind", unknown.or_else(kind))
+    events = with_column(events, "kind", unknown.or_else(kind))
     if OUTCOME_WORD in events.columns:
-        events = _with_column(events, OUTCOME_WORD, events.columns[OUTCOME_WORD].only(~has_failed))
+        events = with_column(events, OUTCOME_WORD, events.columns[OUTCOME_WORD].only(~has_failed))
     is_kept = ~has_failed | kind.among(("invoke", *RESPONSES))
     return build(select(events, np.flatnonzero(is_kept)))

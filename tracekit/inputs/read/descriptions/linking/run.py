@@ -32,7 +32,7 @@ from tracekit.trace.provenance.marks import UNLINKED
 from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import NAMES
-lazy from tracekit.inputs.read.descriptions.doubts.stray_lines import settle_strays
+lazy from tracekit.inputs.read.descriptions.doubts.strays.names import settle_strays
 
 
 def link_run(trace: Trace) -> Trace:

@@ -21,7 +21,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 lazy import pandas as pd
 
-from tracekit.base.arrays import Bool, Int64, combine_codes
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Key, worded
 from tracekit.english.lists import WORDS
@@ -36,8 +36,10 @@ from tracekit.trace.trace import Trace
 
 NEVER = 2**62
 NIL = "null"
-ANY_VALUE = "\0"
+ANY_VALUE = "\0any"
 """What a call may have written if its line does not say."""
+UNWRITTEN = "\0unwritten"
+"""Stands for all values that are read, but that no recorded call has written."""
 OF_WAITERS = r"wait\w* try\w* tries retry\w* attempt\w* wants? request\w* ask\w* busy denied"
 """The words of a process that does not hold the lock yet."""
 
@@ -124,48 +126,56 @@ def _find_results(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Boo
     calls["name"] = calls.name.where(calls.name != "").groupby(caller).ffill().fillna("")
     is_read = calls.f.isin(READS)
     calls["value"] = pd.Series(_texts(run, "value")).replace("", NIL).str.strip('"')
+    # A write's line need not show its value in the words of the read.
+    is_written = calls.value.isin([NIL, *calls.value[~is_read].unique()])
+    calls["value"] = calls.value.where(is_written, UNWRITTEN)
     calls = calls[run.is_kind(Kind.OK, Kind.FAIL) & calls.f.notna()]
     is_write = (calls.f == "write") & run.is_kind(Kind.OK)[calls.index]
-    longest = (calls.end - calls.start)[calls.start > -NEVER].to_numpy().max(initial=0)
 
     # A write that ended before a call began hides whatever had ended before that write.
-    writes = calls[is_write].rename(columns={"end": "at", "start": "weight"})
+    writes = calls[is_write].rename(columns={"end": "at", "start": "until"})
     results = calls[~is_write].copy()
-    results["since"] = _find_heaviest(writes, results.assign(at=results.start - 1), ["name"])
+    results["since"] = _find_latest(writes, results.assign(at=results.start - 1), ["name"])
     results["at"] = results.end
 
-    updates = pd.concat([_describe_updates(run, times, some, longest) for some in strays])
+    updates = pd.concat(
+        [_describe_updates(_locate(run, times, some), some, calls) for some in strays]
+    )
     if "key" not in run:  # A transaction has its keys inside its value.
         updates["name"] = ""
     is_register = calls.f.isin([*READS, "write", "delete", "cas"]).all()
     is_plain = is_read[results.index] & is_register
     of_any = updates[updates.value == ANY_VALUE]
     reach = np.maximum(
-        _find_heaviest(updates, results, ["name", "value"]),
-        _find_heaviest(of_any, results, ["name"]),
+        _find_latest(updates, results, ["name", "value"]),
+        _find_latest(of_any, results, ["name"]),
     )
-    reach = np.where(is_plain, reach, _find_heaviest(updates, results, ["name"]))
+    reach = np.where(is_plain, reach, _find_latest(updates, results, ["name"]))
     is_influenced = np.zeros(len(run), np.bool_)
     is_influenced[results.index] = (reach > -NEVER) & (reach >= results.since)
     return is_influenced
 
 
-def _describe_updates(run: Trace, times: Int64, strays: StrayCalls, longest: int) -> pd.DataFrame:
-    """Returns each value that a stray may have written, with the bounds of that call."""
-    updates = _locate(run, times, strays)
-    updates["at"] -= longest
-    may_be_open = matching(strays.texts, f"(?i){TROUBLE_WORDS}")
-    updates.loc[may_be_open, ["at", "weight"]] = -NEVER, NEVER
+def _describe_updates(
+    updates: pd.DataFrame, strays: StrayCalls, calls: pd.DataFrame
+) -> pd.DataFrame:
+    """Returns each value that a stray may have written, with the bounds of that call.
 
+    updates: the bounds of the lines. A call took no longer than any other, unless it had trouble.
+    """
+    updates["at"] -= (calls.end - calls.start)[calls.start > -NEVER].to_numpy().max(initial=0)
+    may_be_open = matching(strays.texts, f"(?i){TROUBLE_WORDS}")
+    updates.loc[may_be_open, ["at", "until"]] = -NEVER, NEVER
+
+    writes = strays.have(f"{WORDS['calls']['write']} writing")
+    deletes = strays.have(WORDS["calls"]["delete"]) & ~writes
     words = pc.split_pattern_regex(strays.texts, r"""[\s,;=:()\[\]{}<>"'|]+""")
-    values = pd.Series(words.to_pylist()).explode()
-    values = values[values.isin(set(_texts(run, "value")) - {""})]
-    writes = strays.have(rf"{WORDS['calls']['write']} writing")
-    values = values[writes[values.index]]
-    deletes = strays.have(WORDS["calls"]["delete"])
-    unstated = updates[deletes | ~updates.index.isin(values.index)]
-    unstated = unstated.assign(value=np.where(deletes[unstated.index], NIL, ANY_VALUE))
-    return pd.concat([updates.loc[values.index].assign(value=values.to_numpy()), unstated])
+    values = pd.Series(words.to_pylist())[writes].explode()
+    values = values[values.isin(calls.value.unique())]
+    is_stated = updates.index.isin(values.index)
+    unstated = np.select([deletes, is_stated], [NIL, UNWRITTEN], ANY_VALUE)
+    stated = updates.loc[values.index].assign(value=values.to_numpy())
+    return pd.concat([stated, updates.assign(value=unstated)])
 
 
 def _find_holds(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Bool:
@@ -174,37 +184,38 @@ def _find_holds(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Bool:
     events["granted"] = events.time.astype("Int64").where(run.named("lock.grant"))
     events = events[run.named("lock.grant", "lock.release")].sort_values("time", kind="stable")
     grants = events.groupby("name").granted
-    since = grants.ffill().fillna(-NEVER)
+    since = grants.ffill().fillna(-NEVER).astype(np.int64)
     events["at"] = grants.shift(-1).groupby(events.name).bfill().fillna(NEVER).astype(np.int64)
     lines = pd.concat([_locate(run, times, some) for some in strays])
     is_influenced = np.zeros(len(run), np.bool_)
-    reach = _find_heaviest(lines, events.assign(at=events["at"] - (events["at"] > since)), ["name"])
+    # A line after the next grant has that grant's time as its lower bound.
+    reach = _find_latest(lines, events.assign(at=events["at"] - (events["at"] > since)), ["name"])
     is_influenced[events.index] = (reach > -NEVER) & (reach >= since)
     return is_influenced
 
 
 def _locate(run: Trace, times: Int64, strays: StrayCalls) -> pd.DataFrame:
-    """Bounds the time of each stray by the events on the lines around it: `at` and `weight`."""
+    """Bounds the time of each stray by the events on the lines around it: `at` and `until`."""
     rows = np.flatnonzero(_strings(run, "source").among([strays.source]))
     line = run.get("line")
     lines = rows if line is None else line.array[rows]
     logged = pd.Series(times[rows]).groupby(lines).max()
     after = np.searchsorted(logged.index, strays.numbers)
-    bounds = np.concatenate([[-NEVER], logged, [NEVER]])
-    if not logged.is_monotonic_increasing:  # Such lines say nothing about their neighbors' times.
-        bounds, after = np.array([-NEVER, NEVER]), np.zeros_like(after)
+    # Where the lines are out of order, these bounds widen.
+    earliest = concat(-NEVER, logged[::-1].cummin()[::-1].to_numpy())
+    latest = concat(logged.cummax().to_numpy(), NEVER)
     return pd.DataFrame(
-        {"name": strays.names.to_pylist(), "at": bounds[after], "weight": bounds[after + 1]}
+        {"name": strays.names.to_pylist(), "at": earliest[after], "until": latest[after]}
     )
 
 
-def _find_heaviest(table: pd.DataFrame, queries: pd.DataFrame, by: list[str]) -> Int64:
-    """Returns for each query the largest `weight` among the rows that agree in `by`, up to its `at`."""
-    table = table[[*by, "at", "weight"]].astype(dict.fromkeys(by, str)).sort_values("at")
-    table["weight"] = table.groupby(by).weight.cummax().astype("Int64")
+def _find_latest(table: pd.DataFrame, queries: pd.DataFrame, by: list[str]) -> Int64:
+    """Returns for each query the latest `until` among the rows that agree in `by`, up to its `at`."""
+    table = table[[*by, "at", "until"]].astype(dict.fromkeys(by, str)).sort_values("at")
+    table["until"] = table.groupby(by).until.cummax().astype("Int64")
     ordered = queries[[*by, "at"]].astype(dict.fromkeys(by, str)).sort_values("at")
-    weights = pd.merge_asof(ordered, table, on="at", by=by).weight.set_axis(ordered.index)
-    return weights.reindex(queries.index).to_numpy(np.int64, na_value=-NEVER)
+    latest = pd.merge_asof(ordered, table, on="at", by=by).until.set_axis(ordered.index)
+    return latest.reindex(queries.index).to_numpy(np.int64, na_value=-NEVER)
 
 
 def _strings(run: Trace, name: str) -> Values:

@@ -1,0 +1,122 @@
+"""Finds the unmatched lines that name a key or a lock, and lists all strays in their accounts.
+
+One log may name the keys of another, so this waits until the logs of a run are joined.
+"""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from itertools import compress
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
+from tracekit.base.words import shorten
+from tracekit.english.headers import shorten_line
+from tracekit.english.lists import WORDS
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.ledger import MAX_SHAPES
+from tracekit.inputs.read.accounts.leftovers import mask
+from tracekit.inputs.read.accounts.naming import REPLICATION, any_word, find_names, is_telling
+from tracekit.inputs.read.descriptions.doubts.strays.calls import StrayCalls, doubt_stray_calls
+from tracekit.inputs.read.descriptions.doubts.strays.signs import NAMED, Unmatched
+from tracekit.trace.columns import matching
+from tracekit.trace.provenance.accounts import Account, Shape
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+_VERBS = " ".join([*WORDS["calls"].values(), *WORDS["verbs"]["lock"].values()]).split()
+_AFTER_VERB = rf"(?i)\b(?:{'|'.join(verb for verb in _VERBS if verb[1:])}) +(\w+)\b"
+_STORES = any_word(WORDS["servers"]["stores"])
+_SERVER = any_word(rf"{WORDS['lists']['server_files']} [nrs]\d+")
+
+
+def settle_strays(run: Trace) -> Trace:
+    """Lists the strays in the accounts of a run, and doubts the violations that they may explain."""
+    logs = [account.unmatched for account in run.accounts if account.unmatched]
+    names = {column: set(Values.of_column(run.get(column), len(run)).labels) for column in NAMED}
+    for column, own in names.items():
+        own.update(*(log.names[column] for log in logs))
+
+    accounts = []
+    calls = []
+    for account in run.accounts:
+        log = account.unmatched
+        if log is None:
+            accounts.append(account)
+            continue
+        # The places say in which folder the log is, if several have its name.
+        source = next((shape.place.rpartition(":")[0] for shape in account.shapes), account.source)
+        signs = dict(log.signs)
+        for column, field in NAMED.items():
+            rows, named = _find_calls(log, column, names[column])
+            if column == "key" and len(rows):
+                is_call = ~_are_of_replicas(log.texts.take(rows), source, run)
+                rows, named = rows[is_call], named.filter(is_call)
+            if len(rows):
+                texts = log.texts.take(rows)
+                calls.append(
+                    StrayCalls(source, column, log.numbers[rows], texts, named, log.read_words)
+                )
+                signs[field] = signs.get(field, False) | isin(np.arange(len(log.texts)), rows)
+        accounts.append(_with_shapes(account, _list_shapes(source, log, signs)))
+    run = replace(run, accounts=tuple(accounts))
+    return replace(run, inferred=(*run.inferred, *doubt_stray_calls(run, calls)))
+
+
+def _find_calls(log: Unmatched, column: str, names: set[str]) -> tuple[Int64, pa.Array]:
+    """Returns a row and a name for each time that a line may be a call on a key or a lock."""
+    if not names:  # A run with a single key or lock need not name it.
+        rows = np.flatnonzero(log.signs.get(NAMED[column], ()))
+        return rows, pa.array([""] * len(rows), pa.string())
+    texts = pc.replace_substring(log.texts, "=", " = ")  # `x=1` names x.
+    if not all(map(is_telling, names)):  # In `del 7` and `del a`, the verb serves as a label.
+        texts = pc.replace_substring_regex(texts, _AFTER_VERB, r"\0 key \1")
+    return find_names(texts, names, column)
+
+
+def _are_of_replicas(texts: pa.Array, source: str, run: Trace) -> Bool:
+    """Returns which lines say that a server applies a write. A client's line never does."""
+    subjects = pc.replace_substring_regex(texts, f"(?s)(?:{REPLICATION}|{_STORES}).*", "")
+    is_of_server = matching(subjects, _SERVER) | matching(pa.array([source]), _SERVER)
+    applies = matching(texts, REPLICATION) | (matching(texts, _STORES) & is_of_server)
+    callers = unique(run.process[run.is_kind(Kind.INVOKE, Kind.OK)])
+    applies[find_names(subjects, [run.processes[code] for code in callers], "client")[0]] = False
+    return applies
+
+
+def _list_shapes(source: str, log: Unmatched, signs: Mapping[str, Bool]) -> list[Shape]:
+    """Returns the shapes of the strays, the rare ones first."""
+    fields = [field for field, has_sign in signs.items() if has_sign.any()]
+    if not fields:
+        return []
+    have_signs = np.array([signs[field] for field in fields])
+    rows = np.flatnonzero(have_signs.any(axis=0))
+    kinds = combine_codes(mask(log.texts.take(rows)).codes, *have_signs[:, rows].view(np.int8))
+    _, firsts, counts = np.unique(kinds, return_index=True, return_counts=True)
+
+    # However many shapes there are, each field keeps one.
+    kept = [*np.lexsort((firsts, counts))[:MAX_SHAPES], *have_signs[:, rows[firsts]].argmax(axis=1)]
+    shapes = []
+    for kind in dict.fromkeys(kept):
+        row = rows[firsts[kind]]
+        line = " ".join(log.texts[row].as_py()[:1000].split())
+        place = f"{source}:{log.numbers[row]}"
+        own = tuple(field for field in fields if signs[field][row])
+        quote = shorten_line(line, 200)
+        shapes.append(
+            Shape(shorten(line, 200), place, int(counts[kind]), own, quote=quote, is_stray=True)
+        )
+    return shapes
+
+
+def _with_shapes(account: Account, strays: list[Shape]) -> Account:
+    """Puts the shapes of strays in place of the entries that took such lines for harmless."""
+    if not strays:
+        return replace(account, unmatched=None)
+    forms = mask(pa.array([shape.example for shape in (*strays, *account.shapes)])).codes
+    is_replaced = isin(forms[len(strays) :], forms[: len(strays)])
+    lost = [shape for shape in account.shapes if shape.fields]
+    harmless = [shape for shape in compress(account.shapes, ~is_replaced) if not shape.fields]
+    return replace(account, shapes=(*lost, *strays, *harmless), unmatched=None)
