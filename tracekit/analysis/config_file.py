@@ -55,6 +55,7 @@ ASSUMPTIONS = (
     "channels",
     "clocks",
     "f",
+    "ignored_columns",
     "initial",
     "n",
     "quiescent",

@@ -18,6 +18,7 @@ from tracekit.analysis.request import (
 )
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.verdicts.doubts import OPEN_FAMILIES
+from tracekit.analysis.verdicts.own_columns import guess_about_columns
 from tracekit.analysis.verdicts.strength import count_operations
 from tracekit.analysis.verdicts.weighing import guesses_of_run, require_shown, weigh
 from tracekit.base import shell
@@ -92,7 +93,7 @@ def analyze(
     finish_hashing = _start_hashing(execution.trace)
     results, not_checked = _judge(request, execution, progress, brief=brief)
     results = weigh(
-        results,
+        guess_about_columns(results, execution),
         execution,
         lambda other, only: _judge(request, other, progress, only, brief)[0],
         request.patterns,

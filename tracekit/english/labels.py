@@ -65,6 +65,10 @@ OTHER_MOMENT = "(?i)creat|start|placed|deadline|expir|due|until"
 RESULT_NAMES = {"result", "res", "ret", "reply", "response", "resp"}
 STATUS_NAMES = {"status", "code"}
 ERROR_NAMES = {"error", "err", "errno", "exception"}
+OUTCOME_NAMES = {*RESULT_NAMES, *STATUS_NAMES, *ERROR_NAMES, "outcome", "reason", "ok", "success"}
+GROUP_NAMES = {"shard", "group", "partition", "tenant", "namespace", "table", "bucket"}
+NOT_GROUP_NAMES = {"node", "server", "replica", "host", "endpoint", "level", "ms", "us", "ns"}
+"""The words of columns that say who served a call, how loudly it was logged, or how long it took."""
 KEY_LABELS = "key|k|object|register|path"
 VALUE_LABELS = "value|val|v|new|new_?value|payload|data|element|item"
 MESSAGE_LABELS = "msg|msg_?id|message|message_?id|mid|rpc_?id"

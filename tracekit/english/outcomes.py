@@ -81,6 +81,11 @@ much."""
 
 _ALSO_STATES = ("hit", "created", "done", "completed")
 """The successes that may describe a cache or a job instead of a call."""
+_NO_RESPONSE = re.compile(
+    rf"{TIMEOUT}|deadline|indeterm|ambiguous|^unknown$|\b(?:eof|e?conn ?reset|broken pipe|504)\b"
+    r"|connection (?:\w+ )?(?:reset|closed|lost)|lost connection"
+)
+_NEVER_BEGUN = re.compile(r"\b(?:connect|dial|pool|lock wait|lock timeout)\b")
 _NEGATIONS = {"no", "not", "non", "cannot", "wrong", "bad", "invalid", "maybe", "retry", "already"}
 _NOTHING = re.compile(r"(?i)[<(]?(?:nil|null|none|undefined|)[>)]?")
 _ERROR = r"(?:err(?:ors?|no)?|exceptions?|fail(?:ures?|ed)?)"
@@ -114,6 +119,27 @@ def find_meaning(word: str) -> Meaning:
     ending = re.split("[_.:]", word)[-1]  # as in PUT_SUCCESS or Status.OK
     is_success = ending.isalpha() and SUCCESS.fullmatch(ending) and not sounds_like_failure(word)
     return Meaning.OK if is_success else Meaning.PRESUMED_OK
+
+
+def may_have_taken_effect(error: str) -> bool:
+    """Whether an error means that the response was lost, and not that the call was turned down."""
+    words = " ".join(split_words(error))
+    return bool(_NO_RESPONSE.search(words)) and not _NEVER_BEGUN.search(words)
+
+
+def reports_error(word: str, *, is_flag: bool) -> bool:
+    """Whether a word contradicts a success. A missing key does not.
+
+    is_flag: whether its field is called `error` or the like, so that ``false`` means success.
+    """
+    if MISSING_KEY.search(word) or word.lower() == "info":
+        return False
+    if FALSE.fullmatch(word):
+        return not is_flag
+    if is_flag and word.lower() == "true":
+        return True
+    meaning = find_meaning(word)
+    return sounds_like_failure(word) if meaning is Meaning.PRESUMED_OK else meaning != Meaning.OK
 
 
 def is_known_outcome(word: str) -> bool:

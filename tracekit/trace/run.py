@@ -86,6 +86,7 @@ class Run:
         declared.
     spelling_matters: whether two spellings of a number, such as 1.1 and 1.10, are different values.
         None means undeclared.
+    ignored_columns: the user's own columns that have no bearing on any check.
     """
 
     system: str | None = None
@@ -111,6 +112,7 @@ class Run:
     repeats: str | None = field(default=None, kw_only=True)
     model_inferred: bool | None = field(default=None, kw_only=True)
     spelling_matters: bool | None = field(default=None, kw_only=True)
+    ignored_columns: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def partial(self) -> frozenset[str]:
@@ -299,6 +301,7 @@ _SHAPES: dict[str, tuple[Any, str]] = {
     "undecidable": _TEXTS,
     "unsure": _TEXTS,
     "unread": _TEXTS,
+    "ignored_columns": _TEXTS,
     "broken_assumptions": _TEXTS,
     "clocks": (_are_clocks, 'a domain or {"skew_ns": integer below 2^62} by process'),
     "coverage": (

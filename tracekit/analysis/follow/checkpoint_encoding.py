@@ -50,7 +50,7 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     Account: ("templates", "run_bounds", "is_converted", "proposal"),
     Shape: ("likeness", "breaks_at", "quote"),
     TemplateUse: ("tails", "basis"),
-    Run: ("spelling_matters",),
+    Run: ("spelling_matters", "ignored_columns"),
     Violation: ("other_lines", "guess"),
 }
 """The fields that older checkpoints lack. Their defaults must say that nothing is known."""

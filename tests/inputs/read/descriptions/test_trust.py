@@ -49,7 +49,7 @@ WON = "won {term} => leader"
     ("won x=1", ["won => leader term={y}"], ["{y} is neither a placeholder"]),
     ("won 1 / == a", ["== {process} => header", WON], ["needs the field `process`", "run.log:1"]),
     ("put / get", ["put => write", "get => read"], ["the write has no `value`"]),
-    ("get / done", ["get => call f=read", "done => ok"], ["the read has no `value`", "value=nil"]),
+    ("get / not found", ["get => call f=read", "found => ok"], ["the read has no `value`", "value=nil"]),
     ("a [1,0,0] / b [0,1,0]", ["{} {vclock} => event"], ["3 components", "mark {process}"]),
 ])  # fmt: skip
 def test_a_mistake_is_an_error_that_says_what_to_do(log, lines, phrases):

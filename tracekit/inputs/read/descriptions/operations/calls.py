@@ -10,7 +10,15 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat
-from tracekit.english.outcomes import MISSING_KEY, Meaning, sounds_like_failure, split_label
+from tracekit.english.absence import EMPTY_SLOT, NIL
+from tracekit.english.calls import DELETES
+from tracekit.english.outcomes import (
+    MISSING_KEY,
+    NOT_FOUND,
+    Meaning,
+    sounds_like_failure,
+    split_label,
+)
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
 from tracekit.inputs.parse.values import Values
@@ -23,7 +31,10 @@ from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.records import NULL
 from tracekit.inputs.read.tables.table import LogTable
+from tracekit.trace.columns import matching
 from tracekit.trace.trace import OUTCOME_WORD
+
+_SAYS_NIL = rf"(?i)(?:^|[^\w.:-]|\D:)(?:{NIL}|{NOT_FOUND}|{DELETES}|nothing)(?:$|\W)|{EMPTY_SLOT}"
 
 
 def take_process_from_call(events: Events, log: DescribedLog) -> Events:
@@ -182,24 +193,12 @@ def _require_values(events: Events, log: DescribedLog, calls: Int64) -> None:
     begins = kind.among(("invoke",)) | (
         kind.among(("ok", "info")) & ((calls < 0) | events.column(WHOLE).present)
     )
-    advice = (
-        "mark it as {value} in the template; if such a line means that there is none, "
-        "add value=nil after the verb"
-    )
-    refuse_events(
-        events,
-        log,
-        is_blank & begins & f.among((*WRITES, "set")),
-        "the write has no `value`",
-        advice,
-    )
-    refuse_events(
-        events,
-        log,
-        is_blank & kind.among(("ok",)) & f.among(READS),
-        "the read has no `value`",
-        advice,
-    )
+    is_write = begins & f.among((*WRITES, "set"))
+    is_read = kind.among(("ok",)) & f.among(READS)
+    for call, is_call in (("write", is_write), ("read", is_read)):
+        lacks_value = is_blank & is_call
+        advice = _advise_on_value(log, events.rows[lacks_value])
+        refuse_events(events, log, lacks_value, f"the {call} has no `value`", advice)
     is_pair = (
         events.column("value")
         .only(f.among(("cas",)))
@@ -211,6 +210,14 @@ def _require_values(events: Events, log: DescribedLog, calls: Int64) -> None:
         events, log, lacks_old, "`cas` needs the field `old`", "mark the expected value as {old}"
     )
     _note_calls(events, log, calls)
+
+
+def _advise_on_value(log: DescribedLog, rows: Int64) -> str:
+    """Offers nil only for lines that say so. Others may show a value that was not marked."""
+    advice = "mark it as {value} in the template"
+    if len(rows) and matching(log.texts_at(rows), _SAYS_NIL).all():
+        advice += "; if such a line means that there is none, add value=nil after the verb"
+    return advice
 
 
 def refuse_events(

@@ -12,10 +12,18 @@ from typing import NamedTuple
 import numpy as np
 
 from tracekit.base.arrays import Bool
+from tracekit.base.spelling import split_words
 from tracekit.base.words import listed
 from tracekit.english.absence import EMPTY_SLOT, NIL
 from tracekit.english.calls import DELETES
-from tracekit.english.outcomes import NOT_FOUND, Meaning, find_meaning, read_outcome
+from tracekit.english.labels import OUTCOME_NAMES
+from tracekit.english.outcomes import (
+    NOT_FOUND,
+    Meaning,
+    find_meaning,
+    may_have_taken_effect,
+    read_outcome,
+)
 from tracekit.history.sessions import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls
 from tracekit.inputs.parse.values import Values
@@ -90,7 +98,8 @@ class Blanks:
         # a transaction stays whole, and its statements have fixed names
         if "transaction" not in columns:
             f = columns["f"].only(~unknown)
-        return {**columns, "f": f, "outcome": _as_info(kinds, unknown | silent)}
+        outcome = _as_info(kinds, unknown | silent)
+        return {**self._find_timeouts(kinds), **columns, "f": f, "outcome": outcome}
 
     def of_events(self, columns: Mapping[str, Values]) -> dict[str, Values]:
         """Returns the columns of an [event] table that has calls."""
@@ -99,7 +108,22 @@ class Blanks:
         self._unwritten(columns, "value", f.among(WRITES) & kinds.among(("invoke",)))
         self._keyless(columns, f.among((*WRITES, *READS)) & kinds.among(("invoke",)))
         silent = self._unreturned(columns, "value", f.among(RETURNS) & kinds.among(("ok",)))
-        return {**columns, "kind": _as_info(kinds, silent)}
+        return {**self._find_timeouts(kinds), **columns, "kind": _as_info(kinds, silent)}
+
+    def _find_timeouts(self, kinds: Values) -> dict[str, Values]:
+        """Keeps the unmapped errors that put a `fail` in doubt, so that verdicts can weigh them."""
+        has_failed = kinds.among(("fail",))
+        if not has_failed.any():
+            return {}
+        used = {path for source in self.mapping.sources for path in source.paths}
+        timeouts = {}
+        for name in self.table.names():
+            if name not in used and not OUTCOME_NAMES.isdisjoint(split_words(name)):
+                errors = self.table.column(name).only(has_failed)
+                is_unsure = errors.among(list(filter(may_have_taken_effect, errors.labels)))
+                if is_unsure.any():
+                    timeouts[name] = errors.only(is_unsure)
+        return timeouts
 
     def _kinds(self, columns: Mapping[str, Values]) -> Values:
         outcome = columns.get("outcome")
