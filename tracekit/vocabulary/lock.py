@@ -45,6 +45,11 @@ FIELDS = (
         "What splits the processes into unnamed groups with a lock each: `Citus`.",
     ),
     Field(
+        "lock.configured_ns",
+        Type.INT,
+        "The length of the leases that a process was started with. It can shorten `bounds.lease_ns`.",
+    ),
+    Field(
         "lock.mode",
         Type.TEXT,
         "`shared` (a read lock) or `exclusive`. If no event of a grant has it, "

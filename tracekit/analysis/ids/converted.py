@@ -33,3 +33,15 @@ def may_have_logged(trace: Trace, phrase: str) -> bool:
         if re.search(pattern, name) or (texts is not None and matching(texts, pattern).any()):
             return True
     return False
+
+
+def find_lost_wording(trace: Trace, phrase: str) -> str:
+    """Returns a template whose lines had a phrase that their events lack, or an empty string."""
+    uses = (use for account in trace.accounts if account.is_converted for use in account.templates)
+    pattern = re.compile(rf"(?i)(?<!\w){re.escape(phrase)}(?!\w)")
+    for use in uses:
+        template, _, meaning = use.line.rpartition("=>")
+        fixed_text = re.sub(r"\{[^{}]*\}", " ", template)
+        if use.count and pattern.search(fixed_text) and not pattern.search(meaning):
+            return template.strip()
+    return ""

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.analysis.ids.converted import may_have_logged
+from tracekit.analysis.ids.converted import find_lost_wording, may_have_logged
 from tracekit.analysis.ids.findings import Findings
 from tracekit.analysis.ids.order import Order
 from tracekit.analysis.ids.owners import Mentions
@@ -100,7 +100,7 @@ class Judge:
         return findings.result
 
     def _find_lost_phrase(self) -> Statement | None:
-        """Says if a phrase that no event has may have been in the lines that they were made from."""
+        """Says if a phrase may have been in the lines that were converted to events without it."""
         if not any(log.lacks_wording for log in self.journal.logs):
             return None
         for phrase in (phrase for step in self.steps for phrase in step.unmatched):
@@ -108,6 +108,10 @@ class Judge:
                 text = (
                     f'"{phrase}" matches no event, but may be in the original logs; analyze those'
                 )
+                return Statement(Why.INPUT_SKIPPED, text)
+        for phrase in (phrase for step in self.steps for phrase in step.step):
+            if template := find_lost_wording(self.stories.trace, phrase):
+                text = f'converting dropped "{phrase}" from "{template}"; analyze the original logs'
                 return Statement(Why.INPUT_SKIPPED, text)
         return None
 

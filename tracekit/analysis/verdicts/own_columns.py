@@ -20,18 +20,18 @@ from tracekit.base.arrays import Bool, combine_codes, unique
 from tracekit.base.spelling import split_words
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, shorten
-from tracekit.english import labels
-from tracekit.english.outcomes import may_have_taken_effect, reports_error
 from tracekit.execution import Execution
-from tracekit.history.canonical import json_text
-from tracekit.history.sessions import READS
-from tracekit.inputs.parse.values import Values
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import FIELD, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import find_field
+lazy from tracekit.english import labels
+lazy from tracekit.english.outcomes import may_have_taken_effect, reports_error
+lazy from tracekit.history.canonical import json_text
+lazy from tracekit.history.sessions import READS
+lazy from tracekit.inputs.parse.values import Values
 
 OWN_SCHEMA = ("parquet", "tracekit-jsonl", "tracekit-csv", "a table")
 """The readers of columns that the user has named. Other formats know what their columns mean."""

@@ -221,7 +221,7 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     """
     locks = holdings.locks
     time = holdings.time
-    lease = locks.trace.run.bounds.get("lease_ns")
+    lease = _shortest_lease(holdings)
     if lease is None and not holdings.repeated.any():
         return np.zeros(len(which), np.bool_)
     periods = holdings.all[which]
@@ -236,6 +236,16 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     return silent
 
 
+def _shortest_lease(holdings: Holdings) -> int | None:
+    """The run's bound, which may be only a system's default, unless a log shows a shorter lease."""
+    trace = holdings.locks.trace
+    lease = trace.run.bounds.get("lease_ns")
+    configured = trace.get("lock.configured_ns")
+    if lease is None or configured is None:
+        return lease
+    return int(configured.array[configured.filled].min(initial=lease))
+
+
 def _lease_is_fresh(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     """Whether each event comes very soon after its grant.
 
@@ -243,7 +253,7 @@ def _lease_is_fresh(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     """
     periods = holdings.all[which]
     time = holdings.time
-    lease = holdings.locks.trace.run.bounds.get("lease_ns")
+    lease = _shortest_lease(holdings)
     if lease is None:
         return np.zeros(len(which), np.bool_)
     fresh: Bool = periods.begun & (

@@ -78,14 +78,15 @@ def recognise(path: Path, head: bytes) -> Format | None:
 def _find_state_lines(path: Path, head: bytes, fitting: list[Format]) -> Format | None:
     """Returns the format of Raft's state lines, if they lie among a known server's own lines.
 
-    Whoever prints them wants them read.
+    Whoever prints them wants them read, so all of the file is searched.
     """
     if not all(format.scattered for format in fitting):
         return None
     names = {format.name for format in fitting}
     if STATE_LINES not in names and len(head) >= HEAD:
         with open_stream(path) as stream:
-            head = stream.read(BATCH * HEAD)
+            pieces = iter(lambda: stream.read(HEAD) + stream.readline(HEAD), b"")
+            head = next(filter(SIGNATURES[STATE_LINES].fits, pieces), b"")
     states = find_format(STATE_LINES) if SIGNATURES[STATE_LINES].fits(head) else None
     return states if states and states.can_read(path, head) else None
 

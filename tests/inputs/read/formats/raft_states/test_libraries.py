@@ -122,7 +122,7 @@ def test_a_stall_shows_the_states_without_timing():
     assert "in the last" not in output
 
 
-@pytest.mark.parametrize("own_lines", [1, 3000])
+@pytest.mark.parametrize("own_lines", [1, 3000, 80_000])
 def test_state_lines_win_over_those_of_the_library(own_lines):
     own = "raft2026/05/04 00:00:00 INFO: 1 became follower at term 0\n" * own_lines
     code, output = analyze(own + "\n".join(print_script(f"{ELECTED} / 1 commit=2")))

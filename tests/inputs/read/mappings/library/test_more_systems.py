@@ -285,3 +285,10 @@ def test_the_event_about_a_won_lease_does_not_block_a_pass(tmp_path: Path) -> No
     )
     won = "I0304 10:00:08.000000 1 leaderelection.go:253] successfully acquired lease ns/op\n"
     assert outcome(tmp_path, won + event) == 0
+
+
+@pytest.mark.parametrize(("lease", "is_accused"), [("2s", False), ("15s", True), ("2m17s", True)])
+def test_a_quick_takeover_is_judged_by_the_lease_that_the_log_shows(tmp_path, lease, is_accused):
+    start = (f'1 FLAG: --leader-elect-lease-duration="{lease}"', f"2 {TRIES}")
+    logs = (lines(KLOG, *start, f"{second} {GETS}") for second in (3, 6))
+    assert outcome(tmp_path, *logs) == ({OVERLAP} if is_accused else 0)
