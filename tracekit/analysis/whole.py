@@ -18,7 +18,6 @@ from tracekit.analysis.request import (
 )
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.verdicts.doubts import OPEN_FAMILIES
-from tracekit.analysis.verdicts.own_columns import guess_about_columns
 from tracekit.analysis.verdicts.strength import count_operations
 from tracekit.analysis.verdicts.weighing import guesses_of_run, require_shown, weigh
 from tracekit.base import shell
@@ -93,7 +92,7 @@ def analyze(
     finish_hashing = _start_hashing(execution.trace)
     results, not_checked = _judge(request, execution, progress, brief=brief)
     results = weigh(
-        guess_about_columns(results, execution),
+        with_column_guesses(results, execution),
         execution,
         lambda other, only: _judge(request, other, progress, only, brief)[0],
         request.patterns,
@@ -102,6 +101,16 @@ def analyze(
     result = conclude(request, execution, results, not_checked, digest)
     result = with_progress(result, execution, request.progress)
     return replace(result, seconds=time.perf_counter() - started)
+
+
+def with_column_guesses(results: list[CheckResult], execution: Execution) -> list[CheckResult]:
+    """Adds the guesses about unread columns. A pass needs them only if reads may have a `result`."""
+    is_violated = any(one.required and one.verdict is Verdict.VIOLATED for one in results)
+    if execution.trace.run.is_described or not (is_violated or "result" in execution.trace):
+        return results
+    from tracekit.analysis.verdicts.own_columns import guess_about_columns
+
+    return guess_about_columns(results, execution, is_violated=is_violated)
 
 
 @contextmanager

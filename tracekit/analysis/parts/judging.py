@@ -9,9 +9,8 @@ from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.parts.sample import CLOCKS
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
 from tracekit.analysis.parts.splitter import Splitter
-from tracekit.analysis.verdicts.own_columns import guess_about_columns
 from tracekit.analysis.verdicts.weighing import weigh
-from tracekit.analysis.whole import frozen, run_checks
+from tracekit.analysis.whole import frozen, run_checks, with_column_guesses
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency import effort
 from tracekit.checks.rules.check import Check
@@ -70,7 +69,7 @@ def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, Che
             for name, result in results.items()
         ]
 
-    results = guess_about_columns(run(execution, None), execution)
+    results = with_column_guesses(run(execution, None), execution)
     weighed = weigh(results, execution, run, job.named)
     return {result.check: replace(result, rests_on=frozen(result.rests_on)) for result in weighed}
 

@@ -21,7 +21,7 @@ from tracekit.base.spelling import split_words
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, shorten
 from tracekit.execution import Execution
-from tracekit.results import CheckResult, Verdict
+from tracekit.results import CheckResult
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import FIELD, Kind
@@ -39,18 +39,22 @@ GROUPS = ("key", "raft.group", "smr.machine", "lock.name", "commit.txn", "paxos.
 """The fields that divide a run into independent parts."""
 
 
-def guess_about_columns(results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
-    """Adds the guesses that each verdict rests on. Templates have doubts of their own."""
+def guess_about_columns(
+    results: Sequence[CheckResult], execution: Execution, *, is_violated: bool
+) -> list[CheckResult]:
+    """Adds the guesses that each verdict rests on.
+
+    is_violated: whether a required check is. Most readings can only remove a violation.
+    """
     trace = execution.trace
-    names = [] if trace.run.is_described else _list_unread(trace)
-    is_violated = any(one.required and one.verdict is Verdict.VIOLATED for one in results)
+    names = _list_unread(trace)
     is_own = all(account.reader in OWN_SCHEMA for account in trace.accounts)
 
     of_run: list[Guess] = []
     for name in names:
         if is_violated and _is_named(name, labels.OUTCOME_NAMES):
             of_run += _as_outcome(name, trace, is_own=is_own)
-        if is_own and (is_violated or name in labels.RESULT_NAMES):
+        if is_own and (is_violated or name == "result"):
             of_run += _as_value(name, trace)
 
     def add_guesses(result: CheckResult) -> CheckResult:
