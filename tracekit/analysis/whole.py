@@ -105,7 +105,9 @@ def analyze(
 
 def with_column_guesses(results: list[CheckResult], execution: Execution) -> list[CheckResult]:
     """Adds the guesses about unread columns. A pass needs them only if reads may have a `result`."""
-    is_violated = any(one.required and one.verdict is Verdict.VIOLATED for one in results)
+    # In a part, the violation of an optional model may later decide a stronger, required one.
+    deciding = (one for one in results if one.required or execution.trace.outline)
+    is_violated = any(one.verdict is Verdict.VIOLATED for one in deciding)
     if execution.trace.run.is_described or not (is_violated or "result" in execution.trace):
         return results
     from tracekit.analysis.verdicts.own_columns import guess_about_columns

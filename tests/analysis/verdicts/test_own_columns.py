@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 
 import tracekit
+from tests.analysis.parts.compare import in_parts
 from tests.inputs.read.descriptions.support import (
     ERROR,
     HOLDS,
@@ -78,6 +79,16 @@ def test_a_timeout_excuses_no_other_violation_and_blocks_no_pass():
     timeout = call("cy", "write", 3, "fail", error="timeout")
     assert judge(*start, timeout, call("bob", "read", 1))[0] == VIOLATED
     assert judge(*start, timeout, call("bob", "read", 2))[0] == HOLDS
+
+
+@pytest.mark.parametrize("check", [(), ("consistency.linearizable",)])
+def test_a_timeout_in_an_earlier_part_is_not_forgotten(check):
+    refusals = [call("cy", "write", -n, "fail", error="denied") for n in range(1, 300)]
+    writes = [call("ann", "write", n) for n in range(2, 40)]
+    timeout = call("cy", "write", 1, "fail", error="timeout")
+    judge(*refusals, timeout, *refusals[:20], *writes, call("bob", "read", 1))
+    result = in_parts(tracekit.read_trace("run.jsonl"), 30, horizon=4, check=check)
+    assert result.verdict == "unknown"
 
 
 def test_the_advised_setting_decides():

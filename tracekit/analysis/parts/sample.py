@@ -14,6 +14,7 @@ from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.base.arrays import Bool, Int64, concat, factorize
 from tracekit.base.statements import facts_of
+from tracekit.english.labels import OUTCOME_NAMES
 from tracekit.history.operations import client_rows
 from tracekit.order.precedence import real_time
 from tracekit.trace.columns import Column, matching
@@ -77,8 +78,10 @@ def _examples(trace: Trace) -> Bool:
                 values.filled, values.array, trace.kind, _names(trace) * (name == "fault.process")
             )
 
-    if (words := trace.get(OUTCOME_WORD)) is not None:
-        chosen |= first_of_each(words.filled, np.minimum(words.array, MAX_OUTCOME_WORDS))
+    for words in filter(None, map(trace.get, (OUTCOME_WORD, *OUTCOME_NAMES))):
+        if words.texts is not None:
+            codes = np.minimum(words.array, MAX_OUTCOME_WORDS)
+            chosen |= first_of_each(words.filled, codes, trace.kind)
 
     if calls.any() and any(facts_of(phrase).get("unconfirmed") for phrase in trace.inferred):
         chosen[find_read_of_write(trace)] = True  # A guessed store cannot pass without one.

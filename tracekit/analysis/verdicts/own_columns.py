@@ -44,7 +44,7 @@ def guess_about_columns(
 ) -> list[CheckResult]:
     """Adds the guesses that each verdict rests on.
 
-    is_violated: whether a required check is. Most readings can only remove a violation.
+    is_violated: whether a check that may decide the run is. Most readings can only remove a violation.
     """
     trace = execution.trace
     names = _list_unread(trace)

@@ -7,7 +7,9 @@ import numpy as np
 
 from tracekit.analysis.parts.splitter import SHARED, UNREAD, Labels, labels_of
 from tracekit.base.arrays import Bool, concat
+from tracekit.base.spelling import split_words
 from tracekit.base.statements import Statement, Why
+from tracekit.english.labels import GROUP_NAMES, OUTCOME_NAMES
 from tracekit.execution import Execution
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
 from tracekit.trace.columns import matching
@@ -30,6 +32,8 @@ COMMON = (
     VALUE_SPELLING,
 )
 """The columns that name, order and locate events."""
+MAY_OVERTURN = OUTCOME_NAMES | GROUP_NAMES
+"""The words in the names of unread columns that a violation is weighed against."""
 
 
 def columns(*globs: str) -> Callable[[Trace], Collection[str]]:
@@ -44,6 +48,7 @@ def columns(*globs: str) -> Callable[[Trace], Collection[str]]:
             name
             for name in sample.columns
             if any(fnmatchcase(name, glob) for glob in (*COMMON, *globs, *order))
+            or ("." not in name and not MAY_OVERTURN.isdisjoint(split_words(name)))
         }
 
     return choose
