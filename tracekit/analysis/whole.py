@@ -92,7 +92,7 @@ def analyze(
     finish_hashing = _start_hashing(execution.trace)
     results, not_checked = _judge(request, execution, progress, brief=brief)
     results = weigh(
-        results,
+        with_column_guesses(results, execution),
         execution,
         lambda other, only: _judge(request, other, progress, only, brief)[0],
         request.patterns,
@@ -101,6 +101,18 @@ def analyze(
     result = conclude(request, execution, results, not_checked, digest)
     result = with_progress(result, execution, request.progress)
     return replace(result, seconds=time.perf_counter() - started)
+
+
+def with_column_guesses(results: list[CheckResult], execution: Execution) -> list[CheckResult]:
+    """Adds the guesses about unread columns. A pass needs them only if reads may have a `result`."""
+    # In a part, the violation of an optional model may later decide a stronger, required one.
+    deciding = (one for one in results if one.required or execution.trace.outline)
+    is_violated = any(one.verdict is Verdict.VIOLATED for one in deciding)
+    if execution.trace.run.is_described or not (is_violated or "result" in execution.trace):
+        return results
+    from tracekit.analysis.verdicts.own_columns import guess_about_columns
+
+    return guess_about_columns(results, execution, is_violated=is_violated)
 
 
 @contextmanager

@@ -10,7 +10,7 @@ from tracekit.analysis.parts.sample import CLOCKS
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
 from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.verdicts.weighing import weigh
-from tracekit.analysis.whole import frozen, run_checks
+from tracekit.analysis.whole import frozen, run_checks, with_column_guesses
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency import effort
 from tracekit.checks.rules.check import Check
@@ -69,7 +69,8 @@ def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, Che
             for name, result in results.items()
         ]
 
-    weighed = weigh(run(execution, None), execution, run, job.named)
+    results = with_column_guesses(run(execution, None), execution)
+    weighed = weigh(results, execution, run, job.named)
     return {result.check: replace(result, rests_on=frozen(result.rests_on)) for result in weighed}
 
 
