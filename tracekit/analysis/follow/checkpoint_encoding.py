@@ -47,8 +47,8 @@ ROW_FIELDS = (
 ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     SentIds: ("ranges", "remembered"),
     CheckResult: ("later_than", "next_lines"),
-    Account: ("templates", "run_bounds", "is_converted", "proposal"),
-    Shape: ("likeness", "breaks_at", "quote"),
+    Account: ("templates", "run_bounds", "is_converted", "proposal", "unmatched"),
+    Shape: ("likeness", "breaks_at", "quote", "is_stray"),
     TemplateUse: ("tails", "basis"),
     Run: ("spelling_matters", "ignored_columns"),
     Violation: ("other_lines", "guess"),

@@ -186,3 +186,13 @@ def test_an_outcome_that_only_some_lines_have(name, text, right):
     log = f'op=put v=1 / op=put v=2 {name}="{text}" / op=get v=1'
     lines = ("put => write", "get => read", f"* => value={{v}} outcome={{{name}}}")
     assert verdict(log, *lines) == right
+
+
+@pytest.mark.parametrize(("read", "right"), [
+    ("blue: MISS", HOLDS),
+    ("red: MISS", VIOLATED),
+    ("nil: MISS", VIOLATED),
+])  # fmt: skip
+def test_a_value_beside_a_cache_miss_is_not_read_as_nil(read, right):
+    log = f"a put red: OK / a put blue: OK / b got blue: HIT / b got {read}"
+    assert verdict(log, PUT, GET_OR_NOT) == right

@@ -65,7 +65,7 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
             words = words.or_else(Values.constant("", len(words)).only(~batch.fields[name].present))
         is_error = description.is_error(batch.clause, name)
         own = words.map(partial(_label, stated, is_error=is_error, states_nil=states_nil))
-        if name in description.status_names(batch.line, batch.clause):
+        if name in ("outcome", *description.status_names(batch.line, batch.clause)):
             own = _keep_values_of_misses(own, batch, name, batches)
         # Of `status=200 error=timeout`, the word that is not a success counts.
         labels = labels.only(~has_meaning(labels, Meaning.OK)).or_else(own).or_else(labels)

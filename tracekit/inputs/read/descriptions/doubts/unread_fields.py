@@ -20,16 +20,18 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, uniqu
 from tracekit.base.spelling import letters_of, split_words
 from tracekit.base.statements import Assumed, Key
 from tracekit.base.words import clean
-from tracekit.english.labels import ERROR_NAMES
-from tracekit.english.lists import WORDS, word_list
+from tracekit.english.labels import ERROR_NAMES, GROUP_NAMES, NOT_GROUP_NAMES
+from tracekit.english.lists import WORDS
 from tracekit.english.outcomes import (
-    FALSE,
+    MISSING_KEY,
     SUCCESS,
     Meaning,
-    find_meaning,
-    sounds_like_failure,
+    may_have_taken_effect,
+    reports_error,
 )
 from tracekit.history.intervals import READS
+from tracekit.inputs.parse.outcomes import has_meaning
+from tracekit.inputs.parse.regex.prefilter import have_words
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.events import select
@@ -45,17 +47,28 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import OUTCOME_WORD, Trace
+lazy from tracekit.inputs.read.accounts.leftovers import mask
 
 FIRST_EVENTS = 1000
 """A field without a telling name is judged by this many events."""
 SCOPES = "scope part raft.group"
-OTHER_ROLES = (
-    "process client thread replica.server level to from peer op message f name duration time"
+"""The roles of ``words.toml`` whose fields say which thing an event is about."""
+OTHER_ROLES = "process client thread replica.server level to from peer op message f name"
+"""Those whose fields do not."""
+TROUBLE_STEMS = (
+    "err",
+    "fail",
+    "timed",
+    "timeout",
+    "refused",
+    "rejected",
+    "denied",
+    "aborted",
+    "exception",
 )
-"""The roles of ``words.toml`` whose fields do say, and do not say, what an event is about."""
 _FAILURE = "fail(?:ed|ure)?|error|timed out|timeout|refused|rejected|denied|aborted"
 FAILED = rf"""(?i)(?:^|[^\w="./-])(?:{_FAILURE})(?:[^\w="]|$)"""
-"""Finds a failure in the rest of a line, unless it is the label or the value of a field."""
+"""Finds a word for a failure, unless it is the label or the value of a field."""
 AGREEMENT = 0.9
 
 
@@ -87,12 +100,7 @@ class UnreadFields:
         """
         if not len(self.events.rows):
             return
-        if (has_failed := isin(self.events.rows, self._search_rests(FAILED))).any():
-            advice = "put a template for such lines first, with the verb `info` or `ignore`"
-            other = self._as_failures(has_failed, "the rest of a line says that it failed", advice)
-            chosen = "the text after a template's end does not matter"
-            yield _guess(chosen, "end the template with {...}", [other])
-
+        yield from self._doubt_words()
         for name in self.names:
             others = [
                 *self._as_outcome(name),
@@ -103,18 +111,57 @@ class UnreadFields:
                 declare = clean(f"add --line '* => note={{{name}}}'")
                 yield _guess(clean(f"`{name}` does not matter"), declare, others)
 
-    def _search_rests(self, expression: str) -> Int64:
-        """Returns the rows in which the text behind the template's match has an expression."""
-        of_text = (some for some in self.matches if not some.selector)
-        found = [some.rows[matching(some.behind, expression)] for some in of_text]
-        return np.concatenate([self.events.rows[:0], *found])
+    @cached_property
+    def _troubled(self) -> Int64:
+        """The rows that may speak of a failure. There are usually few."""
+        rows = self.events.rows
+        return (
+            rows[have_words(TROUBLE_STEMS, self.log.texts)[rows]]
+            if self.log.has_lines
+            else rows[:0]
+        )
+
+    def _doubt_words(self) -> Iterator[Guess]:
+        """Yields a guess if a line speaks of a failure, and its template says nothing of that."""
+        rows = self._troubled[matching(self.log.texts_at(self._troubled), FAILED)]
+        if not len(rows):
+            return
+        for some in self.matches:
+            line = some.line
+            has_outcome = any(self.description.outcome_names(line, one) for one in line.clauses)
+            # A template for failed calls must spell out a timeout too.
+            is_spelled = (
+                may_have_taken_effect(line.template)
+                if line.has("fail")
+                else re.search(FAILED, line.template)
+            )
+            if some.selector or has_outcome or is_spelled:
+                rows = rows[~isin(rows, some.rows)]
+        lines = mask(self.log.texts_at(rows)).spread(isin(np.arange(len(self.log)), rows))
+        has_failed = self._find_failures(lines.take(self.events.rows), lambda _: True)
+        if has_failed.any():
+            advice = "give such lines a template of their own, put first"
+            other = self._as_failures(
+                has_failed, "it matters", f"{advice}, with `info` or `ignore`"
+            )
+            yield _guess("a word outside the templates does not matter", advice, [other])
+
+    def _find_failures(self, words: Values, is_error: Callable[[str], bool]) -> Bool:
+        """Returns the successes that have an error, and the failures that may have taken effect."""
+        kind = self.events.columns["kind"]
+        is_refused = kind.among(("fail",)) | has_meaning(
+            self.events.column(OUTCOME_WORD), Meaning.FAIL
+        )
+        is_lost = words.among(list(filter(may_have_taken_effect, words.labels)))
+        is_wrong = words.among(list(filter(is_error, words.labels)))
+        return np.where(is_refused, is_lost, is_wrong) & ~kind.among(("invoke", "info"))
 
     @cached_property
     def names(self) -> list[str]:
         """The names of the fields that the description neither uses nor spells out."""
         description = self.description
         # A field such as `error` may be on only a few lines.
-        rare = self._search_rests("(?i)err|exception|status")[:FIRST_EVENTS]
+        rare = self._troubled[:FIRST_EVENTS]
         rows = unique(concat(self.events.rows[:FIRST_EVENTS], rare))
         names = Columns(self.log).list_names(rows)
         if (records := self.log.records) and records.is_json:  # Nested members have longer names.
@@ -139,23 +186,24 @@ class UnreadFields:
         return deduplicate(Columns(self.log).cells_at(rows, [name])[name]).without_unused()
 
     def _as_outcome(self, name: str) -> Iterator[Alternative]:
-        """A compare-and-set may fail without an error, and then has a flag that is false."""
-        is_cas = self.events.column("f").among(("cas",))
-        is_outcome = stands_for_outcome(name) or SUCCESS.fullmatch(name)
-        if not is_outcome and not is_cas.any():
-            return
-        if (
-            not is_outcome
-            and not self.look_up(name, self.events.rows[is_cas][:1])
-            .map(str.lower)
-            .among(("true", "false"))
-            .all()
-        ):
-            return
-        words = self.look_up(name, self.events.rows)
-        is_error = not ERROR_NAMES.isdisjoint(split_words(name))
-        failures = [word for word in words.labels if _is_failure(word, is_error=is_error)]
-        has_failed = words.among(failures) & (is_cas | bool(is_outcome))
+        rows = self.events.rows
+        is_judged = np.ones(len(rows), np.bool_)
+        if not stands_for_outcome(name) and not SUCCESS.fullmatch(name):
+            # A compare-and-set may fail without an error, and then has a flag that is false.
+            is_judged = self.events.column("f").among(("cas",))
+            if (
+                not self.look_up(name, rows[is_judged][:1])
+                .map(str.lower)
+                .among(("true", "false"))
+                .any()
+            ):
+                return
+        is_flag = not ERROR_NAMES.isdisjoint(split_words(name))
+
+        def is_error(word: str) -> bool:
+            return reports_error(word, is_flag=is_flag) or bool(MISSING_KEY.search(word))
+
+        has_failed = self._find_failures(self.look_up(name, rows).only(is_judged), is_error)
         if has_failed.any():
             advice = clean(f"write outcome={{{name}}} after the verb")
             yield self._as_failures(has_failed, "it says that a call failed", advice)
@@ -184,8 +232,10 @@ class UnreadFields:
 
     def _as_scope(self, name: str, *, has_siblings: bool) -> Iterator[Alternative]:
         """Yields the reading in which a field is a group, or a part of each key, lock or id."""
-        is_named_so = is_named(name, SCOPES)
-        has_other_role = is_named(name, OTHER_ROLES) or letters_of(name) in word_list("measures")
+        is_named_so = is_named(name, SCOPES) or not GROUP_NAMES.isdisjoint(split_words(name))
+        has_other_role = is_named(name, OTHER_ROLES) or not NOT_GROUP_NAMES.isdisjoint(
+            split_words(name)
+        )
         if not is_named_so and (has_other_role or stands_for_outcome(name)):
             return
         fields = {
@@ -252,15 +302,6 @@ def is_name(cell: str) -> bool:
     return bool(re.fullmatch(r"[^\W\d][\w.@:-]*", cell)) or cell.istitle()
 
 
-def _is_failure(word: str, *, is_error: bool) -> bool:
-    meaning = find_meaning(word)
-    if is_error:
-        return meaning is not Meaning.OK and word not in ("0", "-") and not FALSE.fullmatch(word)
-    return meaning.plain is not Meaning.OK or (
-        sounds_like_failure(word) and not word[1:].isdecimal()
-    )
-
-
 def _divides(cells: Values, events: Events, columns: Sequence[str]) -> bool:
     """Whether a field has a few names that recur, and that no other field of the events decides."""
     if not 1 < len(cells.labels) <= cells.present.sum() / 2 or not all(map(is_name, cells.labels)):
@@ -292,7 +333,7 @@ def _build_with_failures(
 ) -> Trace:
     """A call that failed may have taken effect. Any other step that failed has not happened."""
     kind = events.columns["kind"]
-    unknown = Values.constant("info", len(kind)).only(has_failed & kind.among(("ok",)))
+    unknown = Values.constant("info", len(kind)).only(has_failed & kind.among(RESPONSES))
     events = with_column(events, "kind", unknown.or_else(kind))
     if OUTCOME_WORD in events.columns:
         events = with_column(events, OUTCOME_WORD, events.columns[OUTCOME_WORD].only(~has_failed))

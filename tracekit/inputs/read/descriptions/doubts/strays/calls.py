@@ -7,12 +7,12 @@
     ann get x 1         it cannot explain this one, which stays a stale read
 
 Nobody knows just what such a call did. So the other reading does not add it, but forgets the results
-that it may have influenced: they count as unknown. Of a lock, it forgets the holds during which the
-line was written. A violation that remains does not depend on any stray.
+that it may have influenced: they count as unknown. Of a lock, it forgets who held it when the line
+was written. A violation that remains does not depend on any stray.
 """
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -112,8 +112,7 @@ def _without_influenced(run: Trace, strays: Sequence[StrayCalls]) -> Trace:
         is_unknown = _find_results(run, times, of_keys)
         run = replace(run, kind=np.where(is_unknown, Kind.INFO, run.kind).astype(run.kind.dtype))
     if of_locks := [some for some in strays if some.column != "key"]:
-        names = _strings(run, "name").only(~_find_holds(run, times, of_locks))
-        run = replace(run, columns={**run.columns, "name": from_arrow(names.texts())})
+        run = _with_new_locks(run, times, of_locks)
     return run
 
 
@@ -129,7 +128,9 @@ def _find_results(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Boo
     # A write's line need not show its value in the words of the read.
     is_written = calls.value.isin([NIL, *calls.value[~is_read].unique()])
     calls["value"] = calls.value.where(is_written, UNWRITTEN)
+    known = calls.value.unique()
     calls = calls[run.is_kind(Kind.OK, Kind.FAIL) & calls.f.notna()]
+    longest = (calls.end - calls.start)[calls.start > -NEVER].to_numpy().max(initial=0)
     is_write = (calls.f == "write") & run.is_kind(Kind.OK)[calls.index]
 
     # A write that ended before a call began hides whatever had ended before that write.
@@ -139,7 +140,7 @@ def _find_results(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Boo
     results["at"] = results.end
 
     updates = pd.concat(
-        [_describe_updates(_locate(run, times, some), some, calls) for some in strays]
+        [_describe_updates(_locate(run, times, some), some, known, longest) for some in strays]
     )
     if "key" not in run:  # A transaction has its keys inside its value.
         updates["name"] = ""
@@ -157,13 +158,15 @@ def _find_results(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Boo
 
 
 def _describe_updates(
-    updates: pd.DataFrame, strays: StrayCalls, calls: pd.DataFrame
+    updates: pd.DataFrame, strays: StrayCalls, known: Collection[str], longest: int
 ) -> pd.DataFrame:
     """Returns each value that a stray may have written, with the bounds of that call.
 
-    updates: the bounds of the lines. A call took no longer than any other, unless it had trouble.
+    updates: the bounds of the lines.
+    known: the values of the run.
+    longest: how long a call may have taken, unless its line speaks of trouble.
     """
-    updates["at"] -= (calls.end - calls.start)[calls.start > -NEVER].to_numpy().max(initial=0)
+    updates["at"] -= longest
     may_be_open = matching(strays.texts, f"(?i){TROUBLE_WORDS}")
     updates.loc[may_be_open, ["at", "until"]] = -NEVER, NEVER
 
@@ -171,27 +174,34 @@ def _describe_updates(
     deletes = strays.have(WORDS["calls"]["delete"]) & ~writes
     words = pc.split_pattern_regex(strays.texts, r"""[\s,;=:()\[\]{}<>"'|]+""")
     values = pd.Series(words.to_pylist())[writes].explode()
-    values = values[values.isin(calls.value.unique())]
+    values = values[values.isin(known)]
     is_stated = updates.index.isin(values.index)
     unstated = np.select([deletes, is_stated], [NIL, UNWRITTEN], ANY_VALUE)
     stated = updates.loc[values.index].assign(value=values.to_numpy())
     return pd.concat([stated, updates.assign(value=unstated)])
 
 
-def _find_holds(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Bool:
-    """Returns the events of a lock from each grant to the next, if a stray lies between the two."""
-    events = pd.DataFrame({"name": _texts(run, "lock.name"), "time": times})
-    events["granted"] = events.time.astype("Int64").where(run.named("lock.grant"))
-    events = events[run.named("lock.grant", "lock.release")].sort_values("time", kind="stable")
-    grants = events.groupby("name").granted
-    since = grants.ffill().fillna(-NEVER).astype(np.int64)
-    events["at"] = grants.shift(-1).groupby(events.name).bfill().fillna(NEVER).astype(np.int64)
+def _with_new_locks(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Trace:
+    """Starts a lock anew at each grant that follows a stray, and drops the releases in between."""
+    events = pd.DataFrame({"name": _texts(run, "lock.name"), "at": times})
+    events["is_grant"] = run.named("lock.grant")
+    events["granted"] = events["at"].astype("Int64").where(events.is_grant)
+    events = events.sort_values("at", kind="stable")
+    previous = events.groupby("name").granted.shift().groupby(events.name).ffill()
     lines = pd.concat([_locate(run, times, some) for some in strays])
-    is_influenced = np.zeros(len(run), np.bool_)
-    # A line after the next grant has that grant's time as its lower bound.
-    reach = _find_latest(lines, events.assign(at=events["at"] - (events["at"] > since)), ["name"])
-    is_influenced[events.index] = (reach > -NEVER) & (reach >= since)
-    return is_influenced
+    since = previous.fillna(-NEVER + 1).to_numpy(np.int64)
+    # A stray's bounds are the times of its neighbors, so they count only if they tie.
+    is_tied = events["at"].duplicated(keep=False).to_numpy()
+    until = _find_latest(lines, events.assign(at=events["at"] - ~is_tied), ["name"])
+    events["follows"] = until >= since + (not is_tied.any())
+    renewals = (events.follows & events.is_grant).groupby(events.name).cumsum()
+    locks = (events.name + "#" + renewals.astype(str)).sort_index()
+    is_dropped = events.follows.sort_index().to_numpy() & run.named("lock.release")
+    columns = {
+        "name": _strings(run, "name").only(~is_dropped).texts(),
+        "lock.name": pa.array(locks.tolist(), pa.string()),
+    }
+    return replace(run, columns={**run.columns, **{k: from_arrow(v) for k, v in columns.items()}})
 
 
 def _locate(run: Trace, times: Int64, strays: StrayCalls) -> pd.DataFrame:

@@ -33,7 +33,7 @@ NAMED = {"key": "f", "lock.name": "lock.name"}
 MAX_REMEMBERED = 4000
 """A log that is read in pieces remembers this many names."""
 NOT_A_STEP = r"@lists.hedges heartbeats? timer timeout request\w* send\w* sent"
-WITH_INDEX = r"(?:index|idx|slot|entry|at)_(?:=_)?\#"
+WITH_INDEX = r"(?:index|idx|slot|entry)_(?:=_)?\#"
 
 
 class Relevance(NamedTuple):
@@ -61,7 +61,9 @@ RELEVANT = (
     ),
     Relevance("raft.commit", "leader", ("raft.commit", "apply"), _WORDS["raft.commit"]),
     # A server applies only what is committed.
-    Relevance("raft.commit", "leader", ("apply",), WORDS["servers"]["applies"], WITH_INDEX),
+    Relevance(
+        "raft.commit", "leader", ("apply",), WORDS["servers"]["applies"], rf"{WITH_INDEX} at_\#"
+    ),
     Relevance("raft.vote", "leader", ("raft.vote",), r"vot\w+"),
     Relevance("commit.vote", "commit.decision", ("refused", "commit.vote"), _WORDS["commit.vote"]),
     Relevance("snapshot.messages", "record", ("in-flight",), _WORDS["snapshot.messages"]),
