@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from tracekit.history.canonical import json_text
-from tracekit.record.workloads import Call, Outcome, Script, Supply, Workload
+from tracekit.record.workloads import Call, Outcome, Script, Supply, Workload, as_chosen
 
 MAX_STEPS = 4
 OPENING_BALANCE = 100
@@ -23,7 +23,7 @@ class Step(NamedTuple):
     def make(self, client: Any, prefix: str) -> Step:
         """Runs the step and returns it, with the value if it is a read."""
         if self.value is None:
-            return self._replace(value=getattr(client, self.method)(prefix + self.key))
+            return self._replace(value=as_chosen(getattr(client, self.method)(prefix + self.key)))
         getattr(client, self.method)(prefix + self.key, self.value)
         return self
 
@@ -78,7 +78,7 @@ class Audit(Call):
 
 
 def _balances(client: Any, prefix: str, *accounts: str) -> dict[str, int]:
-    stored = {name: client.read(prefix + name) for name in accounts}
+    stored = {name: as_chosen(client.read(prefix + name)) for name in accounts}
     return {
         name: OPENING_BALANCE if balance is None else balance for name, balance in stored.items()
     }

@@ -6,6 +6,7 @@ No value is written twice, so every read identifies its write.
 import copy
 import itertools
 import random
+import re
 from collections.abc import Callable, Generator, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
@@ -49,6 +50,17 @@ class Request(Protocol):
         """The columns of an event, given the value of the request or of its outcome."""
 
 
+def as_chosen(value: Any) -> Any:
+    """Returns a value with numbers in place of their text.
+
+    Workloads write only integers, and stores such as Redis return "5" or b"5" for 5.
+    """
+    if isinstance(value, list | tuple):
+        return list(map(as_chosen, value))
+    text = value.decode(errors="replace") if isinstance(value, bytes) else value
+    return int(text) if isinstance(text, str) and re.fullmatch(r"0|-?[1-9][0-9]*", text) else text
+
+
 class Call:
     """The call ``client.method(key, *arguments)``, with its `f` and `value` in the history."""
 
@@ -60,7 +72,8 @@ class Call:
         self.value = arguments[0] if len(arguments) == 1 else list(arguments) or None
 
     def columns(self, value: Any) -> dict[str, Any]:
-        return {"f": self.f, "key": self.key, "value": None if value is None else json_text(value)}
+        text = None if value is None else json_text(as_chosen(value))
+        return {"f": self.f, "key": self.key, "value": text}
 
     def make(self, client: Any, prefix: str) -> Outcome:
         """Makes the call. Raises TypeError if a conditional call does not return a bool."""

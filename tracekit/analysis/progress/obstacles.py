@@ -9,6 +9,7 @@ from tracekit.analysis.progress.overdue import find_overdue
 from tracekit.analysis.stall import Note, Outage, Stall, State
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
+from tracekit.checks.consistency.examined import FIND_CAUSE, why_no_update
 from tracekit.checks.rules.work import Work, chronology_of
 from tracekit.trace.origins.runner_tests import PASSED, marked_test
 from tracekit.trace.provenance.accounts import has_other_lines, note_on_left_out_logs
@@ -107,7 +108,9 @@ class Health(NamedTuple):
 
 
 def find_missing_evidence(logs: Logs, works: Iterable[Work]) -> Iterator[Obstacle]:
-    """Yields the reasons why the logs could not show a stall."""
+    """Yields the reasons why the logs could not show a stall, or show no progress."""
+    if "f" in logs.trace and (why := why_no_update(logs.execution)):
+        yield Obstacle(why, FIND_CAUSE)
     test = marked_test(logs.trace.run)
     has_passed = test is not None and test.verdict == PASSED
     prints_only_changes = logs.trace.run.marks.has_only_changes

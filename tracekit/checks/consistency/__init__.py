@@ -34,6 +34,7 @@ look at whole histories:
 `convergence/`         eventual and strong eventual consistency
 `staleness/`           how many versions, and how long, reads lag behind
 `durability`           whether acknowledged updates of sets, counters and queues are there in the end
+`store_revision`       whether one revision rises across all keys
 `tally`                the sentence that counts the lost writes which `tracekit.checks.durability` finds
 =====================  ==========================================================================================
 """

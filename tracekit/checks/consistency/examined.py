@@ -5,16 +5,24 @@ A check that could not have failed does not pass.
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
+from tracekit.english import calls
+from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, Operations, Outcome
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
+from tracekit.trace.columns import Column, matching
 
 MILLISECOND = 10**6
 MINUTE = 60 * 10**9
 
 FINER_TIMES = "record more precise times, or an index that numbers the events in order"
+FIND_CAUSE = "find out why from the calls' errors or the servers' logs, and run the test again"
+
+READS = rf"(?i)^(?:{calls.READS}|scan|range|contains|exists|peek|deq|dequeue|pop|poll|drain)$"
+"""Matches the calls that can succeed on a store that holds nothing."""
+UPDATES = rf"(?i)^(?:{calls.WRITES}|{calls.ARITHMETIC})$"
 
 
 def nothing_examined(sentence: str) -> Statement:
@@ -37,6 +45,41 @@ def why_no_response(operations: Operations, otherwise: str) -> Statement:
     return nothing_examined(
         f"no operation succeeded ({failed:,} failed{unknown}), so no result can be checked"
     )
+
+
+def why_no_update(execution: Execution) -> Statement | None:
+    """The reason if clients tried to update the store, and never succeeded. O(m).
+
+    A store that does nothing gives such a history, however many of its reads are right.
+    """
+    operations = execution.operations
+    succeeded = operations.outcome == Outcome.OK
+    if succeeded.all() or (succeeded & _has_call(execution, READS, other=True)).any():
+        return None
+    # A healthy store may refuse every cas, because the value is never the expected one.
+    is_update = _has_call(execution, UPDATES) & ~_has_call(execution, calls.MAY_REFUSE.pattern)
+    if not is_update.any():
+        return None
+    return nothing_examined(f"no update succeeded (clients tried {count(is_update.sum(), 'time')})")
+
+
+def _has_call(execution: Execution, pattern: str, *, other: bool = False) -> Bool:
+    """Which operations have a name that matches, or a step with one if they are transactions.
+
+    other: look for a name that does not match.
+    """
+
+    def matches(names: Column | None) -> Bool:
+        if names is None or names.texts is None:
+            return np.zeros(len(execution.operations) if names is None else len(names), np.bool_)
+        return names.filled & concat(matching(names.texts, pattern) != other, False)[names.array]
+
+    steps = execution.trace.lists("txn")
+    if steps is None or isinstance(steps.items, Column):
+        return matches(execution.operations.f)
+    matches_before = concat(0, np.cumsum(matches(steps.items["f"])))
+    has_step: Bool = np.diff(matches_before[steps.bounds]) > 0
+    return has_step[execution.operations.row]
 
 
 def why_no_real_time(operations: Operations) -> Statement | None:

@@ -247,6 +247,10 @@ class History:
                 return f"{verb('does', 'did')} not find {old} in {target}"
             return f"{verb('replaces', 'replaced')} {old} with {new} in {target}"
 
+        if f == "write" and outcome == Outcome.OK and self.actions.writes_return_old:
+            old, new = self.answer(operation), self.given(operation)
+            return f"{verb('replaces', 'replaced')} {old} with {new} in {target}"
+
         if f in VERBS:
             present_form, past_form, preposition = VERBS[f]
             action = verb(present_form, past_form)

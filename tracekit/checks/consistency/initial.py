@@ -3,10 +3,12 @@
 They are assumed to begin empty until a read speaks against that, by returning a value before any
 write of it began::
 
-    the value is ...                                        the reading
-    never written, and the same for all keys                It is inferred as the initial value.
-    written by the run, and other keys begin empty          The keys began empty, so the read is a violation.
-    anything else                                           Both are plausible. `weighing` compares them.
+    the value is ...                            the reading
+    never written, and the same for all keys    It is inferred as the initial value.
+    anything else                               Both are plausible. `weighing` compares them.
+
+That other keys begin empty decides nothing, since an earlier run may have filled only some. A reader
+that knows its store to start empty declares that in the model.
 
 `tracekit.checks.isolation.initial` applies the same rules to transactions.
 """
@@ -98,9 +100,6 @@ def first_reads(subhistories: Subhistories, by_clock: bool = True) -> FirstReads
         # Other keys may have begun the same way, though a write overlaps their first read.
         values[(values == ABSENT) & subhistories.having(actions.equals == usual[0])] = usual[0]
     written = (values != ABSENT) & isin(values, actions.effect[actions.effect != actions.equals])
-    if written.any() and _began_empty(subhistories, values == ABSENT):
-        values = np.where(written, ABSENT, values)
-        written = np.zeros_like(written)
     return FirstReads(subhistories, values, written)
 
 

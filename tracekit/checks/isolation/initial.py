@@ -9,7 +9,7 @@ declares the initial value, it is inferred from the reads::
     read x=100; read y=100            Both began as 100, since the run never writes that.
     read x=5; read y=7                They began as 5 and 7, but that is in doubt.
     write x=1; read x=100             x began empty. The read is too late to show otherwise.
-    read y=nil; read x=1; write x=1   x began empty like y, so its read saw a future write.
+    read y=nil; read x=1; write x=1   x began as 1, or its read saw a future write.
 
 A read is evidence of the initial value if two things hold. It is *early*: it began before any write
 of its key had committed, so the initial value could still be there. And no write explains it: its
@@ -127,10 +127,9 @@ def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Micro
     unexplained = early & precedes_write
 
     is_evidence = early & unwritten
-    some_key_began_empty = (reads.value[unexplained] == NIL).any()
     if txns.any_initial:
         is_evidence = unwritten | unexplained
-    elif not some_key_began_empty:
+    else:
         # The store may have been loaded, so premature values count too. But on a single key, such
         # a value is more likely an anomaly, unless it is 0.
         candidates = reads[unexplained]

@@ -10,7 +10,7 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.rule import Finding, never, rule
-from tracekit.checks.watch.rules import EVENTS, NEEDS, Changes, Watches
+from tracekit.checks.watch.rules import EVENTS, NEEDS, Changes, Watches, needs_sound_revisions
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
 from tracekit.results import Violation
@@ -130,6 +130,7 @@ def _has_types(execution: Execution) -> bool:
     reads=(*NEEDS, "watch.type", "watch.value"),
     selects=EVENTS,
 )
+@needs_sound_revisions
 def content(w: Contents) -> Finding:
     """An event reports the change that was made at its revision."""
     has_type = w.present("watch.type")[w.events.at]
@@ -230,6 +231,7 @@ def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
     reads=(*NEEDS, "watch.type", "watch.value", "watch.created", "watch.previous_*"),
     selects=EVENTS,
 )
+@needs_sound_revisions
 def previous(w: Contents) -> Finding:
     """An event is right about whether its key existed, and about the key's previous value and
     revision.

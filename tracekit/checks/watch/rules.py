@@ -4,8 +4,8 @@ etcd's API guarantees call these unique, ordered, atomic, reliable, resumable an
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Mapping, Sequence
-from functools import cached_property, partial
+from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property, partial, wraps
 from typing import Any
 
 import numpy as np
@@ -17,11 +17,12 @@ from tracekit.base.words import count
 from tracekit.checks.rules.facts import Facts, Groups
 from tracekit.checks.rules.incomplete import Scope, why_incomplete
 from tracekit.checks.rules.picture_table import PictureTable
-from tracekit.checks.rules.rule import Finding, never, one, rule
+from tracekit.checks.rules.rule import Finding, never, one, rule, suspect
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
+lazy from tracekit.checks.consistency.store_revision import find_conflicts
 
 WRITES = ("write", "put", "append", "cas")
 NEEDS = ("watch.key", "watch.revision")
@@ -182,6 +183,20 @@ class Watches(Timeline):
         return table.picture(f"What the watch of {self.name(positions[-1])} reported, in order")
 
 
+def needs_sound_revisions[W: Watches](find: Callable[[W], Finding]) -> Callable[[W], Finding]:
+    """Withdraws a rule's violations if the store's revisions are wrong, which a watch only relays."""
+
+    @wraps(find)
+    def find_unless_excused(w: W) -> Finding:
+        finding = find(w)
+        if not len(finding.broken) or not len(w.execution.derive(find_conflicts)):
+            return finding
+        why = Statement(Why.CONTRADICTORY, "the store's own revisions are wrong")
+        return suspect(finding, why.as_caveat().with_step("fix consistency.revisions first"))
+
+    return find_unless_excused
+
+
 @rule(
     Watches,
     "watch.unique",
@@ -191,6 +206,7 @@ class Watches(Timeline):
     reads=("watch.id",),
     selects=EVENTS,
 )
+@needs_sound_revisions
 def unique(w: Watches) -> Finding:
     """A watch reports a change at most once."""
 
@@ -223,6 +239,7 @@ def unique(w: Watches) -> Finding:
     method="each event against all earlier steps",
     reads=("watch.id",),
 )
+@needs_sound_revisions
 def ordered(w: Watches) -> Finding:
     """A watch never goes back before an event, a progress notification, or the revision that it
     started from.
@@ -273,6 +290,7 @@ def _has_responses(execution: Execution) -> bool:
     reads=("watch.id", "watch.response"),
     selects=EVENTS,
 )
+@needs_sound_revisions
 def atomic(w: Watches) -> Finding:
     """A watch reports all changes of one revision in one response."""
     response = w.numbers("watch.response")
@@ -347,6 +365,7 @@ def own_keys(w: Watches) -> Finding:
     method="each watch against acknowledged writes and other watches",
     reads=("watch.id",),
 )
+@needs_sound_revisions
 def complete(w: Watches) -> Finding:
     """A watch that has moved past a revision has reported its changes."""
     gaps = []

@@ -37,4 +37,5 @@ def actions_of(operations: Operations, choice: Choice) -> Actions:
         fail_asserts=choice.fail_asserts,
         nil_any=choice.nil_any,
         initial=choice.initial,
+        result=choice.settings.get("result", "auto"),
     )

@@ -92,6 +92,7 @@ class Actions:
     contradictory: those of the `malformed` operations whose response does not fit their invocation.
     checked: the operations whose response the model could have refused.
     unread: the functions that return something which the model does not define.
+    writes_return_old: whether the result of a write is checked as the value that it replaced.
     """
 
     operation: Int64
@@ -112,3 +113,4 @@ class Actions:
     contradictory: Int64 = field(default_factory=lambda: np.empty(0, np.int64))
     checked: Int64 = field(default_factory=lambda: np.empty(0, np.int64))
     unread: tuple[str, ...] = ()
+    writes_return_old: bool = False

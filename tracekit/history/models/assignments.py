@@ -16,18 +16,25 @@ from tracekit.base.arrays import Bool, Int64, factorize, isin
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, Actions
 from tracekit.history.models.model import Model
-from tracekit.history.models.responses import ACKNOWLEDGEMENTS, find_contradictions, yes_and_no
+from tracekit.history.models.responses import (
+    ACKNOWLEDGEMENTS,
+    are_old_values,
+    find_contradictions,
+    yes_and_no,
+)
 from tracekit.history.models.values import ABSENT, Values, coded, frozen
 from tracekit.history.operations import Operations, Outcome
 
 _REGISTER = {"read": "read", "get": "read", "write": "write", "put": "write"}
 _CONDITIONAL = _REGISTER | {"cas": "cas", "setnx": "setnx"}
+_OPTIONS = {"result": ("auto", "old", "ignored")}
 
 ASSIGNMENTS = (
     Model(
         "register",
         "one value: read, write",
         _REGISTER,
+        options=_OPTIONS,
         begins=frozen,
         empty="nil",
         values="write: the value; read returns it, or null before the first write",
@@ -36,6 +43,7 @@ ASSIGNMENTS = (
         "cas-register",
         "one value: read, write, compare-and-set, setnx",
         _CONDITIONAL,
+        options=_OPTIONS,
         begins=frozen,
         empty="nil",
         values="like register; cas: [old,new]; setnx: the value; both may return true or false",
@@ -47,6 +55,7 @@ ASSIGNMENTS = (
         _CONDITIONAL | {"append": "append", "delete": "delete"},
         keyed=True,
         empty_is_absent=True,
+        options=_OPTIONS,
         begins=frozen,
         empty="nil",
         values=(
@@ -84,6 +93,7 @@ def assignments_of(
     fail_asserts: bool,
     nil_any: bool,
     initial: str | None = None,
+    result: str = "auto",
 ) -> Actions:
     """Encodes every operation as a guarded assignment.
 
@@ -92,7 +102,7 @@ def assignments_of(
     Operations that neither change nor constrain the value are dropped: reads without a response,
     reads of nil under ``nil=any``, and failed operations. A `cas` or `setnx` that returns false
     asserts that the value was not the expected one. Under ``fail=asserts``, so does one that
-    failed.
+    failed. A write that returns the old value is guarded by it, unless ``result=ignored``.
     """
     size = len(operations)
     function = functions_of(operations, model)
@@ -113,13 +123,18 @@ def assignments_of(
     malformed = (function < 0) & ~failed
     needs_argument = write | append | (conditional & ~failed)
     lost = needs_argument & lacks_invocation & (given == ABSENT)
+    swap = write & ok & ~lacks_invocation
+    swap[swap] = ~isin(returned[swap], values.find("false", *ACKNOWLEDGEMENTS))
+    if result == "ignored":
+        returned = np.where(swap, ABSENT, returned)
+    swap &= result == "old" or are_old_values(operations, swap, given, returned)
     contradictory, unread = find_contradictions(
-        {"write": write & ok, "append": append & ok}, given, returned, values
+        {"write": write & ok & ~swap, "append": append & ok}, given, returned, values
     )
 
     # The guard is `equals` or `differs`, and the assignment is `effect`.
     equals, differs, effect, argument = (np.full(size, ANY, np.int64) for _ in range(4))
-    np.copyto(equals, returned, where=read)
+    np.copyto(equals, returned, where=read | swap)
     np.copyto(effect, given, where=write)
     effect[append] = COMPUTED
     argument[append] = given[append]
@@ -185,6 +200,7 @@ def assignments_of(
         contradictory=np.flatnonzero(contradictory & ~lost),
         checked=np.flatnonzero(is_kept & has_guard & (ok | failed)),
         unread=unread,
+        writes_return_old=bool(swap.any()),
     )
 
 

@@ -11,8 +11,9 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
 from tracekit.history.models.values import ABSENT, Values
+from tracekit.history.operations import NEVER, Operations
 
 ACKNOWLEDGEMENTS = ("true", '"ok"', '"OK"', '"Ok"', "ok", "OK", '"STORED"', '"success"')
 """Responses that say no more than the outcome does."""
@@ -59,6 +60,23 @@ def find_contradictions(
         if are_ignored:
             unchecked.append(name)
     return contradictory, tuple(unchecked)
+
+
+def are_old_values(operations: Operations, writes: Bool, given: Int64, returned: Int64) -> bool:
+    """Whether some successful writes seem to return the values that they replaced.
+
+    They do if their results vary, unlike a status, and most had been written to their key by then.
+    """
+    has_result = writes & (returned != ABSENT)
+    other = has_result & (returned != given)
+    if 2 * other.sum() < max(has_result.sum(), 1) or np.ptp(returned[writes]) == 0:
+        return False
+    pairs = combine_codes(np.tile(operations.keys[0], 2), np.concatenate([given, returned]))
+    written, result = np.split(factorize(pairs)[1], 2)
+    first_write = np.full(len(pairs), NEVER)
+    np.minimum.at(first_write, written, operations.start)
+    was_written = other & (first_write[result] <= operations.end)
+    return bool(2 * was_written.sum() >= other.sum())
 
 
 def are_exceptions(other: Bool, repeating: Bool) -> bool:

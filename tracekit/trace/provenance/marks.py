@@ -16,6 +16,7 @@ LEADERS_SERVE = "leaders_serve"
 NO_TXN = "tracekit.no_txn"
 ONE_LINE_CALLS = "tracekit.one_line_calls"
 ONE_OF_SEVERAL = "tracekit.one_test"
+ONE_REVISION = "tracekit.one_revision"
 ONLY_CHANGES = "tracekit.only_changes"
 OWN_PROTOCOL = "tracekit.own_protocol"
 PRINTED = "printed"
@@ -57,6 +58,11 @@ class Marks(NamedTuple):
     def has_one_line_calls(self) -> bool:
         """Whether a response that names its function is a whole call, and lacks no request."""
         return bool(self.stored.get(ONE_LINE_CALLS))
+
+    @property
+    def has_one_revision(self) -> bool:
+        """Whether the store promises one rising revision for all of its keys."""
+        return bool(self.stored.get(ONE_REVISION))
 
     @property
     def has_only_changes(self) -> bool:

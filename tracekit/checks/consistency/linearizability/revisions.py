@@ -136,23 +136,21 @@ def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Brok
             last_write = entry
 
     sequence = np.array(replayed, np.int64)
-    inversion = _find_inversion(actions.start[sequence], actions.end[sequence])
-    if inversion is None:
+    inversions = find_inversions(actions.start[sequence], actions.end[sequence])
+    if not len(inversions):
         return sequence
     if not is_conclusive:
         return None
-    one, other = inversion
+    one, other = inversions[0]
     return _describe_inversion(subhistories, int(sequence[one]), int(sequence[other]))
 
 
-def _find_inversion(start: Int64, end: Int64) -> tuple[int, int] | None:
-    """The positions of two operations of which the earlier one began after the later one ended."""
+def find_inversions(start: Int64, end: Int64) -> Int64:
+    """Shape (k, 2): pairs of positions, of which the earlier began after the later one ended."""
     latest = np.maximum.accumulate(start)
-    wrong = np.flatnonzero(end < latest)
-    if not len(wrong):
-        return None
-    later = int(wrong[np.argmin(end[wrong])])
-    return int(np.argmax(start[: later + 1])), later
+    later = np.flatnonzero(end < latest)
+    later = later[order_by(end[later])]
+    return np.column_stack([np.searchsorted(latest, latest[later]), later])
 
 
 def _describe_wrong_read(subhistories: Subhistories, entry: int, last: int, state: int) -> Broken:

@@ -144,12 +144,13 @@ def _find_data(results: Values, batch: Batch, batches: Sequence[Batch]) -> Bool:
     is_number = matching(distinct, _NUMBERED)
     is_data = np.zeros(len(distinct), np.bool_)
     for other in batches:
-        if "value" in other.fields and not is_number.all():
+        if "value" in other.fields:
             values = other.fields["value"].distinct
             echoed = values.filter(pc.is_in(values, value_set=distinct))
             is_data |= numbers_of(pc.is_in(distinct, value_set=echoed))
     is_data &= ~matching(distinct, "(?i)^(?:true|false)$")
-    is_data[is_number] = not _are_codes(distinct.filter(is_number)[: MAX_CODES + 1].to_pylist())
+    are_codes = _are_codes(distinct.filter(is_number)[: MAX_CODES + 1].to_pylist())
+    is_data[is_number] = not are_codes or _are_values(results, is_number, is_data)
     is_data |= matching(distinct, PRINTED_NIL)
     rows: Bool = concat(is_data, False)[results.codes]
 
@@ -158,6 +159,18 @@ def _find_data(results: Values, batch: Batch, batches: Sequence[Batch]) -> Bool:
         errors = list(filter(_is_error, results.only(~rows).labels))
         return ~results.among(errors)
     return rows
+
+
+def _are_values(results: Values, is_number: Bool, is_value: Bool) -> bool:
+    """Whether most numbers are among the log's values, and none recurs as a code for success does.
+
+    is_number, is_value: which of the distinct results are numbers, and which are values.
+    """
+    is_success = matching(results.distinct, r"^(?:0|20\d)$")
+    successes = int(concat(is_success, False)[results.codes].sum())
+    are_values = is_value[is_number & ~is_success]
+    is_rare = successes <= max(1, results.present.sum() // 3)
+    return bool(is_rare and 2 * are_values.sum() > len(are_values))
 
 
 def _are_codes(numbers: Sequence[str]) -> bool:

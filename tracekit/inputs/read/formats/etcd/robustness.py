@@ -28,6 +28,7 @@ from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.provenance.accounts import Account
+from tracekit.trace.provenance.marks import ONE_REVISION
 from tracekit.trace.run import Run
 from tracekit.trace.trace import NOT_AN_EVENT, SetAsides, Trace
 
@@ -100,7 +101,9 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if there is no record, TK236 if the file holds only one client of a report.
     """
-    builder = TraceBuilder(run=Run().inferring("cas-register"))
+    # A test starts with an empty store, but a single file may be only a part of it.
+    model = "cas-register:initial=nil" if path.is_dir() else "cas-register"
+    builder = TraceBuilder(run=Run().inferring(model).with_mark(ONE_REVISION, True))
     requests: list[Request] = []
     texts = {file: read_text(file) for file in (_files(path) if path.is_dir() else [path])}
 

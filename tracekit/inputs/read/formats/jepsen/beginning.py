@@ -305,8 +305,8 @@ def step_names(trace: Trace) -> set[str]:
     return set(texts_of(steps.items["f"]))
 
 
-def with_fresh_keys(trace: Trace) -> Trace:
-    """Declares that registers start as nil, if their first reads differ.
+def with_fresh_keys(trace: Trace, workload: str = "") -> Trace:
+    """Declares that registers start as nil, if the workload says so or their first reads differ.
 
     It does so only if the test cannot have meant them to differ.
 
@@ -319,6 +319,8 @@ def with_fresh_keys(trace: Trace) -> Trace:
     index = trace.get("index")
     if key is None or value is None or (index and index.array.min() > 0):
         return trace
+    if workload == "lin-kv" and (index or not _why_excerpt(trace)):
+        return _starting_empty(trace, "Maelstrom's lin-kv starts every key empty")
     if index and index.mask is None and not _may_have_early_values(trace, key, value, index):
         return trace
 
@@ -333,13 +335,23 @@ def with_fresh_keys(trace: Trace) -> Trace:
     early = operations.completion[
         reads & (operations.outcome == Outcome.OK) & (operations.end < first_change[keys])
     ]
-    if len(unique(value.array[early[value.filled[early]]])) < 2:
+    if not _differ(value, early):
         return trace
 
     evidence = (
         "jepsen.independent starts every key empty, and the history begins with the test's first "
         "key"
     )
+    return _starting_empty(trace, evidence)
+
+
+def _differ(value: Column, rows: Int64) -> bool:
+    """Whether some rows have different values, of which nil is one."""
+    filled = value.filled[rows]
+    return bool(filled.any() and (not filled.all() or np.ptp(value.array[rows]) > 0))
+
+
+def _starting_empty(trace: Trace, evidence: str) -> Trace:
     guess = Guess(Assumed.INITIAL_VALUE, "initial value: nil", evidence, f"--model {MODEL}")
     return replace(trace, run=trace.run.inferring(MODEL), inferred=(*trace.inferred, guess))
 
@@ -358,8 +370,8 @@ def _may_have_early_values(trace: Trace, key: Column, value: Column, index: Colu
     )
     first_change = np.full(len(distinct), NEVER)
     np.minimum.at(first_change, keys[changes], index.array[changes])
-    early = value.array[trace.is_kind(Kind.OK) & value.filled & (index.array < first_change[keys])]
-    return bool((early != early[:1]).any())
+    is_early = trace.is_kind(Kind.OK) & (index.array < first_change[keys])
+    return _differ(value, np.flatnonzero(is_early))
 
 
 def _is_whole(operations: Operations, key: Column) -> bool:

@@ -40,6 +40,8 @@ def operation_columns(
 
     spans: the byte range of each value, or -1. fault: the operations of the nemesis.
     """
+    if f.texts is not None and f.code("read-init") >= 0:  # The first read of Jepsen's causal test.
+        f = coded(["read" if name == "read-init" else name for name in texts_of(f)], f.array)
     client = without(spans, fault)
     invoke = kind.filled & (kind.array == kind.code("invoke"))
     _reject_shortened(source.data, client, bad)

@@ -86,7 +86,7 @@ def with_test(
     if not workloads or start is Start.CITED:
         trace = with_beginning(trace, start)
     elif not model and not claims and start is not Start.EARLIER:
-        trace = with_fresh_keys(trace)
+        trace = with_fresh_keys(trace, workload)
     if not model and not claims:
         return trace
 
