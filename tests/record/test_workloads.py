@@ -4,6 +4,7 @@ A broken one is.
 """
 
 import random
+from contextlib import nullcontext
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
@@ -13,6 +14,7 @@ import pytest
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
 from tracekit.record.history import History, Session
+from tracekit.record.transactions import Step, Transaction
 from tracekit.record.versioned import VersionedClient
 from tracekit.record.workloads import WORKLOADS, Call, Supply
 from tracekit.trace.run import Run
@@ -81,3 +83,15 @@ def test_a_response_without_a_meaning_is_unknown(call: Call) -> None:
     client = SimpleNamespace(cas=lambda *_: None, read=lambda key: b"bytes")
     outcome = Session("c1", History(Run()), lambda: client).perform(call)
     assert outcome.kind == "info" and str(outcome.error).startswith("TypeError")
+
+
+@pytest.mark.parametrize(
+    ("returned", "recorded"),
+    [("5", "5"), (b"5", "5"), (["5", b"6"], "[5,6]"), ("05", '"05"'), ("five", '"five"')],
+)
+def test_a_number_may_come_back_as_text(returned: Any, recorded: str) -> None:
+    client = SimpleNamespace(read=lambda key: returned, transaction=nullcontext)
+    session = Session("c1", History(Run()), lambda: client)
+    assert session.perform(Call("read", "x")).columns["value"] == recorded
+    [step] = session.perform(Transaction(Step("read", "x"))).columns["txn"]
+    assert step["value"] == recorded

@@ -58,7 +58,7 @@ def as_chosen(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return list(map(as_chosen, value))
     text = value.decode(errors="replace") if isinstance(value, bytes) else value
-    return int(text) if isinstance(text, str) and re.fullmatch(r"0|-?[1-9][0-9]*", text) else text
+    return int(text) if isinstance(text, str) and re.fullmatch(r"0|-?[1-9][0-9]*", text) else value
 
 
 class Call:

@@ -301,7 +301,7 @@ def begun(step: Step, x: int | None, y: int | None) -> Step:
         ("get x 0, put x 1, put x 0", "unknown"),
         ("get x 0, put x 1, put x 0 info", "unknown"),
         ("get x 0, put y 0", "unknown"),
-        ("get y nil, get x 3, put x 3", "violated"),
+        ("get y nil, get x 3, put x 3", "unknown"),
     ],
 )
 def test_only_a_value_that_the_run_never_writes_is_inferred(
@@ -362,3 +362,13 @@ def test_a_transaction_that_read_the_value_of_a_later_aborted_one_does_not_pass(
         "".join(f"{{:f :txn :process {line}}}\n" for line in lines)
     )
     assert tracekit.analyze(tmp_path / "history.edn").verdict is Verdict.UNKNOWN
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize("expect", ["linearizable", "causal", "strict-serializable"])
+def test_an_empty_key_does_not_show_that_the_others_were_empty(expect: str) -> None:
+    steps = [("read", "x", 2), ("read", "y", None), ("write", "x", 1), ("write", "x", 2)]
+    rerun = [("a", *step, 2 * turn, 2 * turn + 1) for turn, step in enumerate(steps)]
+    assert tracekit.analyze(rerun, expect=expect).verdict is Verdict.UNKNOWN
+    declared = tracekit.analyze(rerun, expect=expect, model="kv:initial=nil")
+    assert declared.verdict is Verdict.VIOLATED

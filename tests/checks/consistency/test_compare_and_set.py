@@ -8,6 +8,7 @@ from typing import NamedTuple
 import pytest
 
 from tests.checks.consistency.causal.judging import CC, CCV, CM
+from tests.checks.consistency.histories import by_definition
 from tests.checks.consistency.programs import EMPTY
 from tests.oracle import causal, sessions
 from tests.oracle.causal import Op, Program
@@ -125,7 +126,7 @@ def test_sequential_consistency_agrees_with_trying_every_order(seed: int) -> Non
     for _ in range(30):
         calls = draw(rng, rng.randint(3, 9))
         wanted = Verdict.HOLDS if is_sequential(calls, {}) else Verdict.VIOLATED
-        assert judge(calls, SEQUENTIAL).verdict is wanted, calls
+        assert by_definition(judge(calls, SEQUENTIAL)) is wanted, calls
 
 
 @pytest.mark.sweep(slow=3)

@@ -118,3 +118,32 @@ def test_no_other_results_could_have_broken_a_vacuous_guarantee() -> None:
                     satisfiable(one, guarantees) == satisfiable(one, others) for one in programs
                 ), programs[-1]
     assert seen > 100
+
+
+@pytest.mark.sweep(quick=3)
+@pytest.mark.parametrize(
+    ("update", "read", "options"),
+    [
+        (("put", "x", 1), ("get", "x", None), {}),
+        (("enqueue", "x", 1), ("dequeue", "x", None), {}),
+        (("txn", None, [["w", "x", 1]]), ("txn", None, [["r", "x", None]]), {}),
+        (("put", "x", 1), ("get", "x", None), {"expect": "causal"}),
+        (("add", "x", 1), ("read", "x", []), {"model": "set"}),
+        (("inc", "x", 1), ("read", "x", 0), {}),
+    ],
+)
+def test_a_store_that_refuses_every_update_does_not_pass(
+    update: Any, read: Any, options: dict[str, str]
+) -> None:
+    refused = [("a", *update, 0, 1, "fail"), ("b", *read, 2, 3, "ok")]
+    required = tracekit.analyze(refused, checks=["progress"], **options).required
+    assert {found.verdict for found in required} == {Verdict.UNKNOWN}
+    assert all(vacuous(found) for found in required if found.check != "progress")
+    served = [*refused, ("b", *update, 4, 5, "ok")]
+    assert tracekit.analyze(served, checks=["progress"], **options).exit_code == 0
+
+
+@pytest.mark.parametrize(("seen", "code"), [(2, 0), (None, 3), (1, 1)])
+def test_a_read_can_show_that_an_update_took_effect(seen: int | None, code: int) -> None:
+    writes = [("a", "put", "x", 1, 0, 1, "fail"), ("b", "put", "x", 2, 0, 1, "info")]
+    assert tracekit.analyze([*writes, ("c", "get", "x", seen, 2, 3, "ok")]).exit_code == code

@@ -96,3 +96,7 @@ def test_other_errors_calls_and_initial_values_are_not_accused(
     calls: list[Call], model: str | None, tmp_path: Path
 ) -> None:
     assert analyze(tmp_path, [*calls, ("read", 3, None)], model=model).exit_code == 0
+
+
+def test_missing_keys_alone_earn_no_pass(tmp_path: Path) -> None:
+    assert analyze(tmp_path, [READ, CAS]).exit_code == 3

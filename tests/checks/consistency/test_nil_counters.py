@@ -43,7 +43,7 @@ def test_nil_and_numbers_mean_a_counter_but_nil_alone_means_a_set() -> None:
 
 
 @pytest.mark.parametrize(
-    ("outcome", "verdict"), [("ok", VIOLATED), ("info", HOLDS), ("fail", HOLDS)]
+    ("outcome", "verdict"), [("ok", VIOLATED), ("info", HOLDS), ("fail", Verdict.UNKNOWN)]
 )
 def test_a_final_read_of_nil_loses_an_acknowledged_update(outcome: str, verdict: Verdict) -> None:
     calls = [NIL, (*ADD, outcome), (*NIL, "ok", True)]

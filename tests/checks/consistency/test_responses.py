@@ -1,5 +1,6 @@
 """Every recorded response is checked, or the result says that it is not."""
 
+import random
 from typing import Any
 
 import pytest
@@ -165,3 +166,32 @@ def test_the_response_of_a_transaction_lists_its_steps(reported: str, fits: bool
 )
 def test_updates_alone_examine_nothing(calls: list[Call]) -> None:
     assert vacuous(judged(calls))
+
+
+@pytest.mark.sweep(quick=3)
+@pytest.mark.parametrize("seed", range(30))
+def test_the_old_value_that_a_write_returns_is_checked_like_a_getset(seed: int) -> None:
+    chance = random.Random(seed)
+    values = chance.sample(range(-20, 20), 5)
+    results = [None, *values[:-1]]
+    if seed % 2:
+        results[chance.randrange(2, 5)] = chance.choice([None, values[0]])
+
+    def swaps(f: str) -> list[Call]:
+        return [(f, value, old) for value, old in zip(values, results, strict=True)]
+
+    for racing in (False, True):
+        expected = judged(swaps("getset"), "redis", racing).verdict
+        assert judged(swaps("put"), "kv:result=old", racing).verdict is expected
+        undeclared = Verdict.HOLDS if expected is Verdict.HOLDS else Verdict.UNKNOWN
+        assert judged(swaps("put"), None, racing).verdict is undeclared
+
+
+@pytest.mark.parametrize(
+    ("results", "model"),
+    [((2, 3, 4), None), ((1, 1, 1), None), ((None, 1, 1), "kv:result=ignored")],
+)
+def test_versions_and_statuses_are_not_old_values(results: tuple[Any], model: str | None) -> None:
+    writes = [("put", value, result) for value, result in enumerate(results, 1)]
+    assert judged([*writes, ("get", None, 3)], model).verdict is Verdict.HOLDS
+    assert judged([*writes, ("get", None, 2)], model).verdict is Verdict.VIOLATED

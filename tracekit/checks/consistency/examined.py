@@ -3,6 +3,8 @@
 A check that could not have failed does not pass.
 """
 
+from collections.abc import Mapping
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat
@@ -12,7 +14,8 @@ from tracekit.english import calls
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, Operations, Outcome
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
-from tracekit.trace.columns import Column, matching
+from tracekit.trace.building.steps import recorded_steps
+from tracekit.trace.columns import matching
 
 MILLISECOND = 10**6
 MINUTE = 60 * 10**9
@@ -68,17 +71,16 @@ def _has_call(execution: Execution, pattern: str, *, other: bool = False) -> Boo
 
     other: look for a name that does not match.
     """
-
-    def matches(names: Column | None) -> Bool:
-        if names is None or names.texts is None:
-            return np.zeros(len(execution.operations) if names is None else len(names), np.bool_)
-        return names.filled & concat(matching(names.texts, pattern) != other, False)[names.array]
-
-    steps = execution.trace.lists("txn")
-    if steps is None or isinstance(steps.items, Column):
-        return matches(execution.operations.f)
-    matches_before = concat(0, np.cumsum(matches(steps.items["f"])))
-    has_step: Bool = np.diff(matches_before[steps.bounds]) > 0
+    steps = recorded_steps(execution.trace.columns)
+    names = execution.operations.f
+    if steps is not None and isinstance(steps.items, Mapping):
+        names = steps.items["f"]
+    if names is None or names.texts is None:
+        return np.zeros(len(execution.operations), np.bool_)
+    matches: Bool = concat(matching(names.texts, pattern) != other, False)[names.array]
+    if steps is None or names is execution.operations.f:
+        return matches
+    has_step: Bool = np.diff(concat(0, np.cumsum(matches))[steps.bounds]) > 0
     return has_step[execution.operations.row]
 
 

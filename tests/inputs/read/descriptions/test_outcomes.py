@@ -186,3 +186,15 @@ def test_an_outcome_that_only_some_lines_have(name, text, right):
     log = f'op=put v=1 / op=put v=2 {name}="{text}" / op=get v=1'
     lines = ("put => write", "get => read", f"* => value={{v}} outcome={{{name}}}")
     assert verdict(log, *lines) == right
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize(("log", "expected"), [
+    ("a put -3 null / a put 4 -3 / a put 5 4 / b got 5", HOLDS),
+    ("a put -3 null / a put 4 -3 / a put 5 -3 / b got 5", UNKNOWN),
+    ("a put 0 null / a put 4 0 / a put 5 4 / b got 4", VIOLATED),
+    ("a put red null / a put blue red / a put pink red / b got pink", UNKNOWN),
+    ("a put 0 0 / a put -1 0 / a put 5 -1 / b got -1", UNKNOWN),
+])  # fmt: skip
+def test_a_result_that_was_written_is_the_old_value_unless_it_is_a_code(log, expected):
+    assert verdict(log, "{process} put {value} {result} => write took=0", GET) == expected

@@ -1,6 +1,8 @@
 """Reports of etcd's robustness tests: what each kind of request means for the verdict."""
 
+import itertools
 import json
+import random
 from pathlib import Path
 
 import pytest
@@ -104,3 +106,56 @@ def test_fuzzed_input_does_not_crash_the_reader(
     tmp_path_factory: pytest.TempPathFactory, data: bytes
 ) -> None:
     survives(FORMAT, tmp_path_factory.getbasetemp(), data)
+
+
+def has_valid_order(requests: list[tuple[bool, int, int, int]]) -> bool:
+    """Whether some order respects real time and the revisions, by trying them all.
+
+    requests: whether each is an update, its revision, its start and its end.
+    """
+    return any(
+        all(
+            later[3] >= earlier[2] and later[1] >= earlier[1] + later[0]
+            for earlier, later in itertools.combinations(order, 2)
+        )
+        for order in itertools.permutations(requests)
+    )
+
+
+@pytest.mark.sweep(quick=4)
+@pytest.mark.parametrize("seed", range(120))
+def test_revisions_agree_with_a_search_of_all_orders(tmp_path: Path, seed: int) -> None:
+    chance = random.Random(seed)
+    requests = []
+    records = []
+    for client in range(4):
+        is_update = chance.random() < 0.5
+        revision = client + chance.randint(2, 4)
+        start = 10 * client + chance.randrange(10)
+        end = start + chance.randrange(1, 20)
+        call, output = put("a", revision) if is_update else get(None, revision)
+        record = {"ClientId": client, "Input": call, "Call": start, "Output": output, "Return": end}
+        requests.append((is_update, revision, start, end))
+        records.append(json.dumps(record).replace('"x"', f'"k{client}"'))
+    (tmp_path / "all.json").write_text("\n".join(records))
+    verdict = analyze(tmp_path / "all.json")["consistency.revisions"].verdict
+    assert verdict == ("holds" if has_valid_order(requests) else "violated")
+
+
+def test_the_updates_of_one_transaction_share_a_revision(tmp_path: Path) -> None:
+    call, output = put("a", 2)
+    [step] = call["Txn"]["OperationsOnSuccess"]
+    call["Txn"]["OperationsOnSuccess"].append(step | {"Put": step["Put"] | {"Key": "y"}})
+    output["Txn"]["Results"].append({})
+    (tmp_path / "all.json").write_text("\n".join(operations([(call, output), get("a", 2)])))
+    assert analyze(tmp_path / "all.json").exit_code == 0
+
+
+@pytest.mark.parametrize(("second", "culprit"), [(2, "consistency.revisions"), (3, "watch.unique")])
+def test_a_watch_is_not_blamed_for_wrong_revisions(
+    tmp_path: Path, second: int, culprit: str
+) -> None:
+    lines = [*operations([put("a", 2), put("b", second)]), watch(2, 2)]
+    (tmp_path / "all.json").write_text("\n".join(lines))
+    result = analyze(tmp_path / "all.json")
+    assert [check.check for check in result.checks if check.violations] == [culprit]

@@ -4,6 +4,7 @@ store.
 
 import gzip
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -199,7 +200,8 @@ def test_kafka_operations_that_did_not_succeed(tmp_path: Path) -> None:
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("text", "code"), [
-    (numbered(maps("0 read [0 nil]; 0 read [1 nil] > [1 3]; 0 write [0 3]"), 0), 1),
+    (numbered(maps("0 read [0 nil]; 0 read [1 nil] > [1 3]; 0 write [1 3]"), 0), 1),
+    (numbered(maps("0 read [0 nil]; 0 read [1 nil] > [1 3]; 0 write [0 3]"), 0), 3),
     (numbered(maps("0 read [0 nil]; 0 read [1 nil] > [1 3]; 0 write [0 3]"), 500), 3),
     (lines("0 read [20 nil]; 0 read [21 nil] > [21 3]; 0 write [20 3]"), 3),
     (numbered(maps("0 write 1; 0 write 2; 1 read nil > 1"), 500), 1),
@@ -233,3 +235,21 @@ def test_a_store_whose_files_are_compressed_is_one_run(tmp_path: Path) -> None:
     for name, text in files.items():
         (tmp_path / f"{name}.gz").write_bytes(gzip.compress(text.encode()))
     assert analyze(tmp_path).exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("workload", "first", "code"), [("lin-kv", 0, 1), ("lin-kv", 500, 3), ("register", 0, 3)]
+)
+def test_only_lin_kv_is_known_to_start_empty(
+    workload: str, first: int, code: int, tmp_path: Path
+) -> None:
+    folder = tmp_path / workload / "20260105T091500.120Z"
+    folder.mkdir(parents=True)
+    text = numbered(maps("0 read [0 nil] > [0 2]; 1 write [0 2]"), first)
+    assert judge(folder / "history.edn", text).exit_code == code
+
+
+@pytest.mark.parametrize("written", [maps, lines])
+def test_read_init_is_a_read(written: Any, tmp_path: Path) -> None:
+    assert judge(tmp_path / "h", written("0 read-init nil > 0; 0 write 1")).exit_code == 0
+    assert judge(tmp_path / "h", written("0 write 1; 0 read-init nil > 0")).exit_code == 1
