@@ -43,7 +43,8 @@ def recording(text: str, complete: bool = True) -> Trace:
             key: _value(value) for key, eq, value in (word.partition("=") for word in words) if eq
         }
         if process == "run":
-            run = Run(**values)
+            marks = {key: values.pop(key) for key in values.keys() - Run.__dataclass_fields__}
+            run = Run(**values, other=marks)
             continue
         plain = [word for word in words if "=" not in word]
         kind = plain.pop(0) if plain and plain[0] in KINDS else "internal"

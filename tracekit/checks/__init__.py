@@ -15,6 +15,7 @@ IMPORTED_FOR: dict[str, tuple[str, ...] | None] = {
     "clock.physical": (*MESSAGES, "vclock"),
     "consistency": (*CALLS, "f", "model", "replica"),
     "consistency.convergence.strong_eventual": ("replica",),
+    "consistency.store_revision": ("history",),
     "durability.checks": (*CALLS, "f", "model", "replica"),
     "isolation.checks": None,
     "leaders": ("raft", "zab", "paxos", "pbft", "lock"),

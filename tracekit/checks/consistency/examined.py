@@ -10,12 +10,12 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
-from tracekit.english import calls
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, Operations, Outcome
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
-from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import matching
+lazy from tracekit.english.calls import ARITHMETIC, MAY_REFUSE, READS, WRITES
+lazy from tracekit.trace.building.steps import recorded_steps
 
 MILLISECOND = 10**6
 MINUTE = 60 * 10**9
@@ -23,9 +23,8 @@ MINUTE = 60 * 10**9
 FINER_TIMES = "record more precise times, or an index that numbers the events in order"
 FIND_CAUSE = "find out why from the calls' errors or the servers' logs, and run the test again"
 
-READS = rf"(?i)^(?:{calls.READS}|scan|range|contains|exists|peek|deq|dequeue|pop|poll|drain)$"
-"""Matches the calls that can succeed on a store that holds nothing."""
-UPDATES = rf"(?i)^(?:{calls.WRITES}|{calls.ARITHMETIC})$"
+OTHER_READS = "scan|range|contains|exists|peek|deq|dequeue|pop|poll|drain"
+"""Like reads, these calls can succeed on a store that holds nothing."""
 
 
 def nothing_examined(sentence: str) -> Statement:
@@ -55,12 +54,13 @@ def why_no_update(execution: Execution) -> Statement | None:
 
     A store that does nothing gives such a history, however many of its reads are right.
     """
-    operations = execution.operations
-    succeeded = operations.outcome == Outcome.OK
-    if succeeded.all() or (succeeded & _has_call(execution, READS, other=True)).any():
+    succeeded = execution.operations.outcome == Outcome.OK
+    reads = f"(?i)^(?:{READS}|{OTHER_READS})$"
+    if succeeded.all() or (succeeded & _has_call(execution, reads, other=True)).any():
         return None
+    is_update = _has_call(execution, f"(?i)^(?:{WRITES}|{ARITHMETIC})$")
     # A healthy store may refuse every cas, because the value is never the expected one.
-    is_update = _has_call(execution, UPDATES) & ~_has_call(execution, calls.MAY_REFUSE.pattern)
+    is_update &= ~_has_call(execution, MAY_REFUSE.pattern)
     if not is_update.any():
         return None
     return nothing_examined(f"no update succeeded (clients tried {count(is_update.sum(), 'time')})")
