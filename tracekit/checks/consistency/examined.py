@@ -61,9 +61,10 @@ def why_no_update(execution: Execution) -> Statement | None:
     is_update = _has_call(execution, f"(?i)^(?:{WRITES}|{ARITHMETIC})$")
     # A healthy store may refuse every cas, because the value is never the expected one.
     is_update &= ~_has_call(execution, MAY_REFUSE.pattern)
-    if not is_update.any():
+    attempts = int(is_update.sum())
+    if not attempts:
         return None
-    return nothing_examined(f"no update succeeded (clients tried {count(is_update.sum(), 'time')})")
+    return nothing_examined(f"no update succeeded (clients tried {count(attempts, 'time')})")
 
 
 def _has_call(execution: Execution, pattern: str, *, other: bool = False) -> Bool:
@@ -74,7 +75,7 @@ def _has_call(execution: Execution, pattern: str, *, other: bool = False) -> Boo
     steps = recorded_steps(execution.trace.columns)
     names = execution.operations.f
     if steps is not None and isinstance(steps.items, Mapping):
-        names = steps.items["f"]
+        names = steps.items.get("f")
     if names is None or names.texts is None:
         return np.zeros(len(execution.operations), np.bool_)
     matches: Bool = concat(matching(names.texts, pattern) != other, False)[names.array]
