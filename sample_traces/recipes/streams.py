@@ -129,6 +129,22 @@ def watches() -> Iterator[Sample]:
         rows[-1] |= last
         yield Sample(anomaly, about, check, anomaly, partial(trace, rows))
 
+    calls = [
+        {"process": "c1", "f": f, "key": "x", **event}
+        for f, revision in (("write", 3), ("read", 2))
+        for event in (
+            {"kind": "invoke", "value": "1" if f == "write" else None},
+            {"kind": "ok", "value": "1", "history.revision": revision},
+        )
+    ]
+    yield Sample(
+        "revision-decreased",
+        "c1 writes x at revision 3, and then reads it at revision 2.",
+        "consistency.revisions",
+        "revision-decreased",
+        partial(trace, calls, other={"one_revision": True}),
+    )
+
 
 def partitions() -> Iterator[Sample]:
     """Append-only logs that lose records, and consumers that read outside their partitions."""
