@@ -3,18 +3,28 @@
 A check that could not have failed does not pass.
 """
 
+from collections.abc import Mapping
+
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
+from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, Operations, Outcome
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
+from tracekit.trace.columns import matching
+lazy from tracekit.english.calls import ARITHMETIC, MAY_REFUSE, READS, WRITES
+lazy from tracekit.trace.building.steps import recorded_steps
 
 MILLISECOND = 10**6
 MINUTE = 60 * 10**9
 
 FINER_TIMES = "record more precise times, or an index that numbers the events in order"
+FIND_CAUSE = "find out why from the calls' errors or the servers' logs, and run the test again"
+
+OTHER_READS = "scan|range|contains|exists|peek|deq|dequeue|pop|poll|drain"
+"""Like reads, these calls can succeed on a store that holds nothing."""
 
 
 def nothing_examined(sentence: str) -> Statement:
@@ -37,6 +47,42 @@ def why_no_response(operations: Operations, otherwise: str) -> Statement:
     return nothing_examined(
         f"no operation succeeded ({failed:,} failed{unknown}), so no result can be checked"
     )
+
+
+def why_no_update(execution: Execution) -> Statement | None:
+    """The reason if clients tried to update the store, and never succeeded. O(m).
+
+    A store that does nothing gives such a history, however many of its reads are right.
+    """
+    succeeded = execution.operations.outcome == Outcome.OK
+    reads = f"(?i)^(?:{READS}|{OTHER_READS})$"
+    if succeeded.all() or (succeeded & _has_call(execution, reads, other=True)).any():
+        return None
+    is_update = _has_call(execution, f"(?i)^(?:{WRITES}|{ARITHMETIC})$")
+    # A healthy store may refuse every cas, because the value is never the expected one.
+    is_update &= ~_has_call(execution, MAY_REFUSE.pattern)
+    attempts = int(is_update.sum())
+    if not attempts:
+        return None
+    return nothing_examined(f"no update succeeded (clients tried {count(attempts, 'time')})")
+
+
+def _has_call(execution: Execution, pattern: str, *, other: bool = False) -> Bool:
+    """Which operations have a name that matches, or a step with one if they are transactions.
+
+    other: look for a name that does not match.
+    """
+    steps = recorded_steps(execution.trace.columns)
+    names = execution.operations.f
+    if steps is not None and isinstance(steps.items, Mapping):
+        names = steps.items.get("f")
+    if names is None or names.texts is None:
+        return np.zeros(len(execution.operations), np.bool_)
+    matches: Bool = concat(matching(names.texts, pattern) != other, False)[names.array]
+    if steps is None or names is execution.operations.f:
+        return matches
+    has_step: Bool = np.diff(concat(0, np.cumsum(matches))[steps.bounds]) > 0
+    return has_step[execution.operations.row]
 
 
 def why_no_real_time(operations: Operations) -> Statement | None:
