@@ -22,7 +22,8 @@ it and a smallest one above it.
 # so it repeats until the cut is consistent.
 #
 # A message that is unrecorded or unmatched is missing from the order. So an inconsistent cut really
-# is inconsistent, but a consistent one may only seem so. `Cut.doubtful` and `unjoined` say when.
+# is inconsistent, but one that seems consistent may be undecided. `Cut.doubtful` and `unjoined` say
+# when.
 #
 # Start with `Cut.consistent`. Events are identified by their row in the trace. In costs, p counts
 # processes, r receives and c checkpoints.
@@ -38,6 +39,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, isin, order_by, union
 from tracekit.base.statements import Statement, Why
+from tracekit.errors import TracekitError
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
 from tracekit.trace.schema import Kind
@@ -121,15 +123,26 @@ class Cut:
 
     @cached_property
     def consistent(self) -> bool:
-        """Whether the cut contains the past of all its events. O(p^2). See also `doubtful`."""
-        return bool((self._needed <= self.counts).all())
+        """Whether the cut contains the past of all its events. O(p^2). Raises if undecided."""
+        return self.is_consistent()
+
+    def is_consistent(self, *, unknown: bool | None = None) -> bool:
+        """The same, or `unknown` if `doubtful` events leave it undecided."""
+        if (self._needed > self.counts).any():
+            return False
+        if not len(self.doubtful):
+            return True
+        if unknown is None:
+            raise TracekitError(
+                "TK325",
+                f"the cut has {self.order.trace.event(self.doubtful[0])}, whose past is unknown",
+                help="log message ids or vector clocks, or call is_consistent(unknown=False)",
+            )
+        return unknown
 
     @cached_property
     def doubtful(self) -> Int64:
-        """The rows in the cut whose past is unknown, such as receives without a known send.
-
-        If there are any, `consistent` may wrongly be true.
-        """
+        """The rows in the cut whose past is unknown, such as receives without a known send."""
         rows = union(self.order.unordered, self.order.unlinked)
         inside: Int64 = rows[self._includes(rows)]
         return inside
@@ -145,8 +158,6 @@ class Cut:
     @property
     def offending(self) -> Edges:
         """The messages sent outside the cut and received inside.
-
-        A cut is consistent exactly if it has none.
 
         O(edges).
         """

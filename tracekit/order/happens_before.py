@@ -30,7 +30,6 @@ computed, since a trace with one process per request may have 100,000 processes.
 Start with `HappensBefore.of` and `precedes`. Events are identified by their *row* in the trace.
 """
 
-import warnings
 from dataclasses import KW_ONLY, field, replace
 from functools import cached_property
 from itertools import pairwise
@@ -40,11 +39,12 @@ import numpy as np
 from numpy.typing import NDArray
 lazy import networkx as nx
 
-from tracekit.base.arrays import Rows, concat, factorize, order_by, unique
+from tracekit.base.arrays import Bool, Rows, concat, factorize, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.memory import installed
 from tracekit.base.statements import Assumed, Link, Statement, facts_of, worded
 from tracekit.base.words import count
+from tracekit.errors import TracekitError
 from tracekit.kernels.engine import kernels
 from tracekit.order.messages.matching import Messages, Origin, deduce
 from tracekit.order.program import ProgramOrder
@@ -59,10 +59,6 @@ SAME_PROCESS = Statement(Link.PROGRAM_ORDER, "same process")
 HAPPENS_BEFORE = Statement(Link.HAPPENS_BEFORE, "happens before")
 CAUSAL = Statement(Link.HAPPENS_BEFORE, "causal (vector clock)")
 """The reason for an edge that was recovered from vector clocks."""
-MAY_BE_LINKED = (
-    "some of these events may only look concurrent, because not every receive has a known send. "
-    "is_unknown(a, b) tells which; message ids or vector clocks would settle it"
-)
 MAX_HELD_COMPONENTS = 1 << 28
 """The most vector components that are held at once if only some are needed (1 GiB)."""
 MAX_WALKS = 32
@@ -405,21 +401,33 @@ class HappensBefore:
         before &= ~faults
         return before
 
-    def concurrent(self, first: Any, second: Any) -> NDArray[np.bool_]:
+    def concurrent(
+        self, first: Any, second: Any, *, unknown: bool | None = None
+    ) -> NDArray[np.bool_]:
         """Whether two events are distinct and neither precedes the other, elementwise.
 
-        It is false for events of different processes if one is `unordered`, since then it is
-        unknown. A fault is concurrent with everything.
+        A fault is concurrent with everything.
 
-        If some receives have no known send, events may only look concurrent. The result is then true
-        with a warning, and `is_unknown` tells such pairs from the others.
+        unknown: the result for a pair whose order `is_unknown`. Without it, such a pair raises
+            TracekitError TK325.
         """
         first = self.trace.rows(first)
         second = self.trace.rows(second)
-        concurrent = self._are_unrelated(first, second) & ~self._has_unordered(first, second)
-        if (concurrent & self._missing_links.may_link(first, second)).any():
-            warnings.warn(MAY_BE_LINKED, stacklevel=2)
-        return concurrent
+        is_open = self.is_unknown(first, second)
+        return self._settle(self._are_unrelated(first, second), is_open, unknown, first, second)
+
+    def _settle(
+        self, results: Bool, is_open: Bool, unknown: bool | None, first: Rows, second: Rows
+    ) -> Bool:
+        """Gives the undecided pairs the result that the caller has chosen, or raises."""
+        if unknown is None and is_open.any():
+            pair = (rows[is_open][0] for rows in np.broadcast_arrays(first, second))
+            raise TracekitError(
+                "TK325",
+                f"the order of {' and '.join(map(self.trace.event, pair))} is unknown",
+                help="log message ids or vector clocks, or pass unknown=True or unknown=False",
+            )
+        return results | is_open if unknown else results & ~is_open
 
     def is_unknown(self, first: Any, second: Any) -> NDArray[np.bool_]:
         """Whether the recording leaves the order of two events open, elementwise.

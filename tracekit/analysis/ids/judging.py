@@ -17,7 +17,7 @@ from tracekit.analysis.ids.owners import Mentions
 from tracekit.analysis.ids.rules import Form, Rule
 from tracekit.analysis.ids.steps import StepLines
 from tracekit.analysis.ids.stories import Stories
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.english.headers import shorten_line
@@ -162,11 +162,9 @@ class Judge:
                 self.findings.block_pass(order.untimed)
             is_broken = ~order.has_later(self.rule.within_ns)
             of_extent = self._doubt_end(order)
-        doubts = [*self._doubt_absence(order, is_broken), *of_extent]
-        if self.settings.order is None:
-            reversed_rows = self._doubt_coarse_times(order, is_broken)
-            return is_broken | reversed_rows.applies, [reversed_rows, *doubts]
-        return is_broken, doubts
+        rounded = self._doubt_coarse_times(order, is_broken)
+        doubts = [rounded, *self._doubt_absence(order, is_broken), *of_extent]
+        return is_broken | rounded.applies, doubts
 
     @property
     def _by_lines(self) -> str:
@@ -179,11 +177,13 @@ class Judge:
         )
 
     def _doubt_coarse_times(self, order: Order, is_broken: Bool) -> DoubtedLines:
-        """Finds the rows that would obey the rule only because the table's times are rounded."""
+        """Finds the lines that would obey the rule only because their times are rounded."""
         needs_earlier = self.rule.form is Form.ONLY_AFTER
-        is_reversed = order.is_reversed_in_table(self.rule.within_ns, needs_earlier=needs_earlier)
+        is_reversed = order.is_broken_as_written(self.rule.within_ns, needs_earlier=needs_earlier)
         text = "the times are rounded, and a service may have logged its step late"
-        advice = f"{self._by_lines}, if the rows order the steps; otherwise --order times"
+        advice = "log finer times, or add --skew 1s if steps may be logged that late"
+        if self.settings.order is None and len(unique(self.journal.file)) == 1:
+            advice = f"{self._by_lines}, if the rows order the steps; otherwise {advice}"
         return DoubtedLines(is_reversed & ~is_broken, Statement(Why.ORDER_UNKNOWN, text), advice)
 
     # A step that is there twice

@@ -5,7 +5,8 @@
 
 This job was not received before it was queued: the producer logged after it had sent it. So the
 order of one log is exact, but between logs, lines that are close in time count as being in either
-order. As the journal is sorted by time, each question is a count within a range of rows.
+order. Rounded times widen that margin, which prevents a violation but earns no pass. As the journal
+is sorted by time, each question is a count within a range of rows.
 
 With ``--order lines``, the order of a whole file is exact, even if several services share it.
 """
@@ -55,7 +56,8 @@ class Order:
         rows = concat(lines.rows, partners.rows)
         self._logs = [journal.logs[number] for number in unique(journal.log[rows])]
         self._resolution_ns = max(log.resolution_ns for log in self._logs)
-        self.slack_ns = self._resolution_ns + (self._skew_ns or LOGGING_DELAY_NS)
+        self._tolerance_ns = skew_ns or LOGGING_DELAY_NS
+        self.slack_ns = self._resolution_ns + self._tolerance_ns
 
         # A strand is the lines of one id whose order is exact. Their ranks give that order.
         if declared == "lines":
@@ -84,9 +86,11 @@ class Order:
 
     def has_earlier(self) -> Bool:
         """Returns which lines have a partner before them."""
-        is_above = _count(np.sort(self._partner_ranks), self._strands, 0, self._ranks) > 0
-        latest = self._find_row_after(self.slack_ns)
-        return is_above | self._in_comparable_log(0, latest)
+        return self._is_above() | self._in_comparable_log(0, self._find_row_after(self.slack_ns))
+
+    def _is_above(self) -> Bool:
+        """Returns which lines have a partner of a lower rank in their strand."""
+        return _count(np.sort(self._partner_ranks), self._strands, 0, self._ranks) > 0
 
     def has_later(self, within_ns: int | None) -> Bool:
         """Returns which lines have a partner after them, and not later than a deadline."""
@@ -105,29 +109,29 @@ class Order:
         is_below: Bool = highest_so_far[passed] > self._strands << ROW_BITS | self._ranks
         return is_below
 
-    def is_reversed_in_table(self, within_ns: int | None, *, needs_earlier: bool) -> Bool:
-        """Returns which lines of a table lack their partner both by its rows and by its times.
+    def is_broken_as_written(self, within_ns: int | None, *, needs_earlier: bool) -> Bool:
+        """Returns which lines lack their partner both by their file's order and by their times.
 
         Times in whole seconds give a second of slack, which must not excuse such a line.
         """
-        is_in_table = self.journal.spread([bool(log.cells) for log in self.journal.logs]) > 0
-        if self._is_exact or not is_in_table.any():
-            return np.zeros(len(self.lines), np.bool_)
-        by_rows = Order(self.journal, self.lines, self.partners, self._skew_ns, "lines")
-        tolerance_ns = self._skew_ns or LOGGING_DELAY_NS
+        by_rows = self
+        if not self._is_exact and all(log.cells for log in self._logs):
+            by_rows = Order(self.journal, self.lines, self.partners, self._skew_ns, "lines")
+
+        # A finer time within the same tick of the coarsest clock contradicts nothing.
+        into_tick = self._times % max(self._resolution_ns, 1)
+        ahead_ns = np.maximum(self._resolution_ns - into_tick - 1, self._tolerance_ns)
         start: Int64 | int = 0
-        stop: Int64 | int = len(self.journal)
+        stop = np.full(len(self.lines), len(self.journal))
         if needs_earlier:
-            fits_rows = by_rows.has_earlier()
-            stop = self._find_row_after(tolerance_ns)
+            stop = self._find_row_after(ahead_ns)
+            fits_rows = by_rows._is_above()
         else:
-            fits_rows = by_rows.has_later(within_ns)
-            start = self._find_row_after(-tolerance_ns - 1)
+            start = self._find_row_after(-np.maximum(into_tick, self._tolerance_ns) - 1)
             if within_ns is not None:
-                stop = self._find_row_after(within_ns + self.slack_ns)
-        fits_times = _count(self._by_id, self.lines.ids, start, stop) > 0
-        is_reversed: Bool = is_in_table[self.lines.rows] & ~fits_rows & ~fits_times
-        return is_reversed
+                stop = self._find_row_after(within_ns + ahead_ns)
+            fits_rows = by_rows._is_below(stop)
+        return ~fits_rows & (_count(self._by_id, self.lines.ids, start, stop) == 0)
 
     def has_unordered(self) -> Bool:
         """Returns which lines have a partner in a log whose times cannot be compared with theirs."""
@@ -251,10 +255,10 @@ class Order:
         """What the answers rest on."""
         if self.obstacle or self._is_exact:
             return ()
-        text = f"between logs, steps within {duration(self.slack_ns)} count as in order (set with --skew)"
+        text = f"between logs, steps within {duration(self._tolerance_ns)} count as in order (set with --skew)"
         return (Statement(Assumed.REAL_TIME, text),)
 
-    def _find_row_after(self, offset_ns: int) -> Int64:
+    def _find_row_after(self, offset_ns: Int64 | int) -> Int64:
         return np.searchsorted(self.journal.times, self._times + offset_ns, "right")
 
     def _in_own_log(self, start: Int64 | int, stop: Int64 | int) -> Bool:

@@ -15,11 +15,9 @@ from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary.smr import UNNAMED
 
-# People describe the lines that apply commands, but seldom those of no-ops, restarts and snapshots.
+# People describe the lines that apply commands, but seldom those of no-ops.
 UNDESCRIBED_STEPS = Statement(
-    Assumed.CONVENTION,
-    "an index that no replica applies has no command, and a replica that starts over has restarted "
-    "(assumed)",
+    Assumed.CONVENTION, "an index that no replica applies has no command (assumed)"
 )
 MAY_HAVE_JUMPED = Statement(
     Why.EVENTS_MISSING,
@@ -76,7 +74,6 @@ def _judge_successors(machines: Machines, spans: Spans) -> Finding:
             run = machines.trace.whole
             shows_restarts = (run.is_kind(Kind.RESTART) & (run.seq > 0)).any()
             is_known = np.where(goes_forward, "smr.install" in run.names, shows_restarts)
-            is_usual |= _starts_over(cases, machines.steps.replica[steps]) & ~shows_restarts
         if machines.trace.has_other_parts:
             needs_others = is_usual & goes_forward & ~is_in_order
             if (needs_others & is_known).any():
@@ -149,14 +146,6 @@ def _skips_commands(machines: Machines, cases: Spans) -> Bool:
     applied = machines.execution.derive(find_spans)[machines.applied]
     skips[skips] = count_overlaps(gaps, applied) > 0
     return skips
-
-
-def _starts_over(cases: Spans, replica: Int64) -> Bool:
-    """Returns which steps go back to the first command, and then go on with the second."""
-    goes_on = concat((cases.low[1:] == cases.high[:-1] + 1) & (np.diff(replica) == 0), False)
-    goes_on |= cases.high > cases.low
-    starts_over: Bool = (cases.low <= 1) & (cases.low < cases.before) & goes_on
-    return starts_over
 
 
 def _find_evidence(machines: Machines, step: int, previous: int) -> list[int]:

@@ -74,7 +74,7 @@ def consistent(r: Recorded) -> Finding:
 def judge_results(r: Recorded) -> Finding:
     """Judges the cuts, the channels and the totals, as far as the log shows them."""
     cuts = judge_cuts(r)
-    totals = judge_totals(r, has_cuts=cuts is not None)
+    totals = judge_totals(r)
     findings = [finding for finding in (cuts, totals) if finding]
     why_unreadable = (*r.why_vague(), *_why_ambiguous(r))
     if not findings and not (why_unreadable and _has_evidence(r)):
@@ -115,7 +115,7 @@ def judge_results(r: Recorded) -> Finding:
         examined=examined,
         by_unit=by_unit,
         reasons=(*why_unreadable, *_why_incomplete(r, examined)),
-        suspected=channels.suspected,
+        suspected=(totals.suspected if totals else ()) + channels.suspected,
         facts=facts,
         remark=remark,
         rests_on=tuple(assumption for finding in findings for assumption in finding.rests_on),

@@ -13,7 +13,7 @@ from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.rules.facts import expand_ranges
-from tracekit.checks.rules.rule import Finding, find_earliest, suspect, together
+from tracekit.checks.rules.rule import Finding, find_earliest, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.recorded import FirstRecorded
@@ -32,13 +32,6 @@ from tracekit.trace.schema import Kind
 
 MAX_CERTIFICATE_EVENTS = 3_000
 """The most events in a certificate."""
-TOTAL_MAY_CHANGE = Statement(
-    Why.AMBIGUOUS,
-    "But no total is declared, and deposits may have changed it.",
-).with_step(
-    "if the total is constant, add --check snapshot.consistent; if not, leave the amounts "
-    "out of the recorded states"
-)
 ONCE = {
     "sender_recorded": (
         "recorded-twice",
@@ -114,10 +107,7 @@ def forbid_crossings(
 def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     """The finished snapshots add up to the total. Without one, they are expected to agree."""
     r = s.execution.derive(FirstRecorded)
-    finding = judge_totals(r, has_cuts=True, finished=unique(whole.snapshot)) or Finding(0)
-    if len(finding.broken) and not len(s.execution.derive(Amounts).totals):
-        return suspect(finding, TOTAL_MAY_CHANGE)
-    return finding
+    return judge_totals(r, finished=unique(whole.snapshot)) or Finding(0)
 
 
 def _why_channels_matter(s: Snapshots, whole: Channels) -> Iterator[Statement]:
@@ -133,9 +123,8 @@ def _why_channels_matter(s: Snapshots, whole: Channels) -> Iterator[Statement]:
         f"flight in snapshot {snapshot_name(s, first.snapshot[0])}, but no channel is recorded. "
         "Either the snapshot loses such messages, or the log leaves out what it records."
     )
-    yield Statement(Why.EVENTS_MISSING, sentence, excusable=False).with_step(
-        "log the state of each channel, or check only the cut with --check snapshot.consistent"
-    )
+    why = Statement(Why.EVENTS_MISSING, sentence, excusable=False)
+    yield why.with_step("log the state of each channel")
 
 
 def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:

@@ -8,7 +8,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.checks.rules.answers import MAYBE, NO, YES
-from tracekit.checks.rules.rule import Finding
+from tracekit.checks.rules.rule import Finding, suspect
 from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
 from tracekit.checks.snapshot.recorded import EVERY_SENDER, Recorded
 from tracekit.checks.snapshot.traffic import UNRECORDED
@@ -23,6 +23,17 @@ CHANNELS_UNCHECKED = Statement(
 STILL_RECORDING = Statement(
     Why.EVENTS_MISSING, "the log may end before its channels are recorded"
 ).with_step("describe `receive-marker`, or add --complete")
+NO_CHANNELS = Statement(
+    Why.EVENTS_MISSING,
+    "the states of the channels are not logged (snapshot.channel_state)",
+    excusable=False,
+).with_step("log the state of each channel")
+TOTAL_MAY_CHANGE = Statement(
+    Why.AMBIGUOUS, "But no total is declared, and deposits may have changed it."
+).with_step(
+    "if the total is constant, declare it (total=N, or snapshot.total); if not, leave the amounts "
+    "out of the recorded states"
+)
 SHARES_MISSING = Statement(
     Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
 )
@@ -130,11 +141,9 @@ class Sums:
         return f"{outsider} exchanges messages with the others and logs no state"
 
 
-def judge_totals(r: Recorded, has_cuts: bool, finished: Int64 | None = None) -> Finding | None:
+def judge_totals(r: Recorded, finished: Int64 | None = None) -> Finding | None:
     """The snapshots add up to the total, or else to the same sum. None if the log supports neither.
 
-    has_cuts: whether the cuts are judged, so that a log without channel states need not account for
-        the total.
     finished: see `Sums`.
     """
     sums = Sums(r, finished)
@@ -159,8 +168,8 @@ def judge_totals(r: Recorded, has_cuts: bool, finished: Int64 | None = None) -> 
     is_wrong = is_comparable & (adds_up == NO) & (sums.is_complete | exceeds)
     is_right = sums.seems_complete & (adds_up == YES)
     is_open = sums.is_summed & ~is_right & ~is_wrong
-    # An algorithm must account for what is in flight, unless another check adds up its channels.
-    if has_cuts and not sums.has_channels and (s.logs_channels or not sums.has_algorithm):
+    # A snapshot must account for what is in flight, unless another check adds up its channels.
+    if s.logs_channels and not sums.has_channels:
         is_open &= exceeds | ~_may_be_in_flight(sums, total - sums.held)
     examined = int((is_right | is_wrong).sum())
     if model is not None and examined < 2 and not is_wrong.any():
@@ -185,7 +194,7 @@ def judge_totals(r: Recorded, has_cuts: bool, finished: Int64 | None = None) -> 
     def describe(number: int) -> Violation:
         return describe_sum(sums.amounts, r.parts_of(number), total, right_parts, model_name)
 
-    return Finding(
+    finding = Finding(
         examined,
         wrong,
         Describer(describe, r.id.take),
@@ -195,6 +204,7 @@ def judge_totals(r: Recorded, has_cuts: bool, finished: Int64 | None = None) -> 
         rests_on=tuple(_assumptions(sums, is_right, is_wrong)),
         facts={"conserved total": sums.amounts.scale.as_json(total)} if is_established else {},
     )
+    return suspect(finding, TOTAL_MAY_CHANGE) if wrong and model is not None else finding
 
 
 def _may_be_in_flight(sums: Sums, shortfall: Int64) -> Bool:
@@ -243,7 +253,7 @@ def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
     r = sums.r
     names = sums.s.names
     if not sums.s.logs_channels:
-        return sums.why_open or "the states of the channels are not logged (snapshot.channel_state)"
+        return sums.why_open or NO_CHANNELS
     if not sums.lists_channels[number]:
         channel = int(np.argmax(r.channel_at[number] == UNRECORDED))
         sender = r.sender[channel]

@@ -10,6 +10,7 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import count
 from tracekit.english.labels import RUN_NAME, SERVER_NAME
 from tracekit.inputs.assemble.aligning import time_range
+from tracekit.inputs.assemble.hosts import Origins, seem_hosts
 from tracekit.inputs.assemble.series import follow_each_other
 from tracekit.inputs.find.process_names import DATE, stems_of
 from tracekit.inputs.read.descriptions.doubts.near_misses import doubts_of_near_misses
@@ -20,8 +21,6 @@ from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.provenance.marks import SEVERAL_TESTS, TEST
 from tracekit.trace.trace import Trace
-
-Origins = dict[Trace, tuple[str, ...]]
 
 
 def group_described(
@@ -126,6 +125,8 @@ def _doubt_separation(runs: list[Origins]) -> list[Origins]:
     are_tests = all(log.run.marks.is_test for run in runs for log in run)
     if len(runs) < 2 or are_tests or _are_named_like_runs(runs):
         return runs
+    if seem_hosts({log: files for run in runs for log, files in run.items()}):
+        return runs  # They get a guess whose other reading can be tried.
     periods = [_period(run) for run in runs]
     if all(periods) and follow_each_other(sorted(filter(None, periods))):
         return runs

@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tracekit.base.statements import facts_of
+from tracekit.base.statements import Assumed, facts_of
 from tracekit.errors import ErrorKind, ErrorTrait, TracekitError
 from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.config import Config
@@ -35,7 +35,9 @@ from tracekit.trace.files.output import same_file
 from tracekit.trace.origins.runner_tests import marked_test
 from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, note_skipped
 from tracekit.trace.provenance.fingerprints import take_fingerprint
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.assemble.hosts import guess_separate_hosts, name_by_files, seem_hosts
 
 if TYPE_CHECKING:
     from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
@@ -43,6 +45,7 @@ if TYPE_CHECKING:
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
 """Such a file is never skipped: if it cannot be read, a test may have crashed while recording
 it."""
+DOCUMENTS = ("readme", "license", "notes", "requirements")
 
 
 @dataclass
@@ -115,12 +118,13 @@ def read_runs(
         if join and any(path not in inputs.skipped for path in failed):
             continue  # a part of a run may show false violations
 
+        unknown = [path for path in inputs.skipped if _may_hide_events(path, failed, inputs)]
         runs = _group(logs, join, merge_spans)
         guesses: list[tuple[str, ...]] = [()] * len(runs)
         if join is None and len(logs) > 1:
             guesses = _guess_runs(runs, config)
         for run_logs, guessed in zip(runs, guesses, strict=True):
-            _add_run(inputs, run_logs, config, guessed)
+            _add_run(inputs, run_logs, config, (*guessed, *_doubt_skipped(run_logs, unknown)))
 
     if inputs.unused and not (allows_unused and any(map(len, inputs.runs))):
         raise inputs.unused[0].error
@@ -183,6 +187,35 @@ def _skip_strays(
     return skipped
 
 
+def _may_hide_events(path: str, failed: Mapping[str, TracekitError], inputs: Inputs) -> bool:
+    """Whether a file was skipped only because nothing could read it, and is not a document."""
+    error = failed.get(path)
+    if error is None or inputs.skipped[path] != error.summary:
+        return False
+    is_unknown = error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.FOREIGN_BINARY)
+    return is_unknown and Path(path).stem.lower() not in DOCUMENTS
+
+
+def _doubt_skipped(logs: Origins, unknown: Sequence[str]) -> list[Guess]:
+    """Returns a guess that blocks a pass, if a file with the extension of a log was not read."""
+    own = _files_of(logs)
+    suffixes = {suffix for file in own for suffix in Path(file).suffixes}
+    alike = [path for path in _find_beside(own, unknown) if suffixes & set(Path(path).suffixes)]
+    if not alike:
+        return []
+    evidence = f"{alike[0]} could not be read, and has the extension of a file that was"
+    advice = "write it in the format of the others, or describe all files with --line"
+    other = Alternative("it belongs to the run", evidence, advice, reverses=(PASS,))
+    chosen = "the skipped files have no events"
+    return [Guess(Assumed.READER, chosen, "assumed", "name only the files to check", [other])]
+
+
+def _find_beside(own: Sequence[str], paths: Iterable[str]) -> list[str]:
+    """Returns the paths in or below the folders of a run's files."""
+    folders = {Path(file).parent for file in own}
+    return [path for path in paths if not folders.isdisjoint(Path(path).parents)]
+
+
 def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], files: Files) -> Trace:
     """Tells a run its files, and each skipped file in or below their folders.
 
@@ -190,8 +223,7 @@ def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], file
     """
     if not own:
         return run
-    folders = {Path(file).parent for file in own}
-    beside = [path for path in skipped if not folders.isdisjoint(Path(path).parents)]
+    beside = _find_beside(own, skipped)
     notes = tuple(note_skipped(path, skipped[path]) for path in beside)
     paths = tuple(files.paths[path] for path in (*own, *beside) if path in files.paths)
     fingerprints = tuple(filter(None, map(take_fingerprint, paths)))
@@ -455,7 +487,21 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
                 for number in numbers:
                     if not guesses[number]:
                         guesses[number] = (guess_separate(len(logs), partial(replace, joined)),)
+
+    by_test = defaultdict(list)
+    for number, logs in enumerate(runs):
+        by_test[max((log.run.marks.run_number for log in logs), default=0)].append(number)
+    for numbers in by_test.values():
+        logs = {log: files for number in numbers for log, files in runs[number].items()}
+        if len(numbers) > 1 and seem_hosts(logs):
+            guess = guess_separate_hosts(logs, partial(_join_hosts, config))
+            for number in numbers:
+                guesses[number] += (guess,)
     return guesses
+
+
+def _join_hosts(config: Config, logs: Origins) -> Trace:
+    return as_run(name_by_files(logs), config)
 
 
 def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, ...]) -> None:
@@ -492,6 +538,9 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     settings = config.settings(*files)
     # Joining looks again for absent processes and late starts, so this must be declared after it.
     complete = settings.complete and all(config.settings(file).complete for file in files)
+    may_name_hosts = is_asked and not config.is_join_implied and settings.order != "times"
+    if may_name_hosts and seem_hosts(logs):
+        logs = name_by_files(logs)
     ordered = [config.settings(*own).declare_order(log) for log, own in logs.items()]
     run = join_aligned(ordered, is_asked=is_asked, by_time=settings.order == "times")
     if settings.join and not (config.is_join_implied or settings.separate_tests):

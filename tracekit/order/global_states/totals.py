@@ -104,7 +104,7 @@ class _Network:
         if self.relevant is not None:
             return self.relevant.cut(counts)
         cut = Cut(self.scope.order, self.scope.low.counts + counts)
-        assert cut.consistent, "a closure is a consistent cut"
+        assert cut.is_consistent(unknown=True), "a closure is a consistent cut"
         return cut
 
     def closure(self) -> NDArray[np.bool_] | Statement:
