@@ -69,7 +69,8 @@ def test_no_run_passes_while_a_default_check_is_violated(name, capsys):
     ("123", "1223", UNKNOWN, VIOLATED),
     ("123", "132", UNKNOWN, VIOLATED),
     ("123", "1123", UNKNOWN, VIOLATED),
-    ("123", "12123", HOLDS, VIOLATED),
+    ("123", "12123", UNKNOWN, VIOLATED),
+    ("134", "1", UNKNOWN, HOLDS),
     ("134", "13", HOLDS, HOLDS),
     ("123", "3", HOLDS, VIOLATED),
 ])  # fmt: skip

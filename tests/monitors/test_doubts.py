@@ -84,6 +84,14 @@ def test_only_a_verdict_that_rests_on_a_doubt_is_unknown(monitor, run: str, verd
     assert judge(monitor, run).verdict == verdict
 
 
+def test_a_receive_without_a_known_send_leaves_linked_processes_unordered() -> None:
+    assert judge(paid_first, f"{LINK}; a paid; a send m; b receive m; b sent").verdict == "unknown"
+    assert judge(
+        tokens_rise, f"{LINK}; a grant token=2; a send m; b receive m; b grant token=1"
+    ).reasons
+    assert judge(paid_first, f"{LINK}; a paid; b sent").verdict == "violated"
+
+
 def test_the_reason_is_given_once() -> None:
     (unlinked,) = judge(paid_first, "a paid; b sent").reasons
     assert "no recorded messages link a and b" in unlinked

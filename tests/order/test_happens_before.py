@@ -1,6 +1,5 @@
 """Happens-before against its definition."""
 
-import warnings
 from itertools import combinations, pairwise, product
 from typing import Any
 
@@ -37,10 +36,7 @@ def check_against_definition(rows: list[Row]) -> None:
     pairs = np.array(list(product(range(n), repeat=2)), np.int64).reshape(-1, 2)
     found = hb.precedes(pairs[:, 0], pairs[:, 1])
     assert {(i, j) for (i, j), yes in zip(pairs.tolist(), found, strict=True) if yes} == before
-    with warnings.catch_warnings(record=True) as warned:
-        warnings.simplefilter("always")
-        concurrent = hb.concurrent(pairs[:, 0], pairs[:, 1])
-    assert bool(warned) == hb.is_unknown(pairs[:, 0], pairs[:, 1]).any()
+    concurrent = hb.concurrent(pairs[:, 0], pairs[:, 1], unknown=True)
     assert all(
         yes == (i != j and (i, j) not in before and (j, i) not in before)
         for (i, j), yes in zip(pairs.tolist(), concurrent, strict=True)

@@ -7,6 +7,7 @@ import pytest
 
 from tests.laws.proofs.habits import without_fields
 from tests.laws.proofs.own_schema import play_clocks, trace_of
+from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.order.cuts import Cut
 
@@ -30,12 +31,26 @@ def test_an_ordered_pair_is_unknown_or_keeps_its_order(seed, left_out):
     for row in [row for row in rows if row["kind"] == "receive"][::step]:
         del row["message"]
     order = order_of(rows, *left_out)
-    is_kept = order.precedes(first, second) | order.is_unknown(first, second)
+    is_kept = order.precedes(first, second, unknown=True)
+    assert (is_kept <= order.surely_precedes(first, second) | order.is_unknown(first, second)).all()
     assert is_kept[full.precedes(first, second)].all()
 
-    with pytest.warns(UserWarning, match="may only look concurrent"):
-        concurrent = order.concurrent(first, second)
-    assert concurrent[full.concurrent(first, second)].all()
+    with pytest.raises(TracekitError, match="is unknown"):
+        order.concurrent(first, second)
+    truth = full.concurrent(first, second)
+    assert order.concurrent(first, second, unknown=True)[truth].all()
+    assert truth[order.concurrent(first, second, unknown=False)].all()
+    is_decided = ~order.is_unknown(first, second)
+    assert (order.concurrent(first[is_decided], second[is_decided]) == truth[is_decided]).all()
+
+
+def test_a_cut_with_a_receive_of_an_unknown_send_is_undecided():
+    order = order_of([{"process": "a", "kind": "send"}, {"process": "b", "kind": "receive"}])
+    cut = Cut.of(order, {"b": 1})
+    with pytest.raises(TracekitError, match="b:0"):
+        assert cut.consistent
+    assert cut.is_consistent(unknown=True) and not cut.is_consistent(unknown=False)
+    assert Cut.of(order, {"a": 1}).consistent
 
 
 def test_a_cut_lists_the_receives_that_have_no_known_send():

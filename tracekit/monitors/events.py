@@ -110,7 +110,14 @@ class EventTable:
         self._links: dict[tuple[int, int], bool] = {}
         self.order_unlinked: Callable[[Event, Event], bool] = lambda first, second: False
 
-    def are_linked(self, one: int, other: int) -> bool:
+    def can_order(self, one: Event, other: Event) -> bool:
+        """Whether the recording would show that one event precedes another, if it did."""
+        if not self._are_linked(one._process, other._process):
+            return False
+        order = self.execution.happens_before
+        return not len(order.unlinked) or not order.is_unknown(rows_of(one)[1], rows_of(other)[0])
+
+    def _are_linked(self, one: int, other: int) -> bool:
         """Whether the recording could order some events of two processes."""
         if (one, other) not in self._links:
             self._links[one, other] = self._hears(one, other) or self._hears(other, one)
@@ -258,10 +265,12 @@ class Event:
     def precedes(self, other: Event) -> bool:
         """Whether this event happens before the other, by program order and messages. O(1).
 
-        It is false if nothing links their processes, and a verdict that rests on that is unknown.
+        It is false if the recording cannot tell, and a verdict that rests on that is unknown.
         """
-        if self._process == other._process or self._table.are_linked(self._process, other._process):
-            return happens_before(self, other)
+        if happens_before(self, other):
+            return True
+        if self._process == other._process or self._table.can_order(self, other):
+            return False
         return self._table.order_unlinked(self, other)
 
     def __getitem__(self, field: str) -> Any:

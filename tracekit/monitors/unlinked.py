@@ -40,7 +40,7 @@ class Questions:
         self.doubt = self.doubt or Statement(
             Why.ORDER_UNKNOWN,
             f"the monitor asks whether {first} precedes {second}, and no recorded messages link "
-            f"{first.process} and {second.process}",
+            f"{first.process} and {second.process} at that point",
         )
         return False
 

@@ -27,7 +27,7 @@ only a faulty recording has, are `unordered`: they are not even called concurren
 The vectors are computed on first use. If they would be too large, only the requested components are
 computed, since a trace with one process per request may have 100,000 processes.
 
-Start with `HappensBefore.of` and `precedes`. Events are identified by their *row* in the trace.
+Start with `HappensBefore.of` and `surely_precedes`. Events are identified by their *row* in the trace.
 """
 
 from dataclasses import KW_ONLY, field, replace
@@ -177,7 +177,7 @@ class HappensBefore:
                 self.program,
                 edge_sources=edges.sources,
                 edge_targets=edges.targets,
-                precedes=None if self.recovered is None else self.precedes,
+                precedes=None if self.recovered is None else self.surely_precedes,
             )
             receives = np.flatnonzero(send_of >= 0)
             sends = send_of[receives]
@@ -295,8 +295,8 @@ class HappensBefore:
         """The rows of the events whose past at other processes is unknown.
 
         They lie on or after a cycle of messages. If the order is recovered from vectors, they have
-        no vector or one that contradicts others. What `precedes` says about them is true, but may
-        be incomplete.
+        no vector or one that contradicts others. What `surely_precedes` says about them is true, but
+        may be incomplete.
         """
         return np.flatnonzero(self._unordered)
 
@@ -379,8 +379,22 @@ class HappensBefore:
         """Where the edges come from. All edges of a trace have the same origin."""
         return self.messages.origin if self.recovered is None else Origin.CAUSAL
 
-    def precedes(self, first: Any, second: Any) -> NDArray[np.bool_]:
+    def precedes(self, first: Any, second: Any, *, unknown: bool | None = False) -> Bool:
         """Whether `first` happens strictly before `second`, elementwise.
+
+        unknown: as for `concurrent`.
+        """
+        first = self.trace.rows(first)
+        second = self.trace.rows(second)
+        before = self.surely_precedes(first, second)
+        if unknown is False:
+            return before
+        is_open = self._missing_links.may_lead(first, second) | self._has_unordered(first, second)
+        is_open &= self._are_unrelated(first, second)
+        return self._settle(before, is_open, unknown, first, second)
+
+    def surely_precedes(self, first: Any, second: Any) -> Bool:
+        """Whether the recording shows that `first` happens before `second`, elementwise.
 
         O(1) per pair once the vectors exist.
         """
@@ -437,7 +451,8 @@ class HappensBefore:
         """
         first = self.trace.rows(first)
         second = self.trace.rows(second)
-        may_be_linked = self._missing_links.may_link(first, second)
+        may_lead = self._missing_links.may_lead
+        may_be_linked = may_lead(first, second) | may_lead(second, first)
         is_open = may_be_linked | self._has_unordered(first, second)
         return is_open & self._are_unrelated(first, second)
 
@@ -453,7 +468,7 @@ class HappensBefore:
         return self._missing_links.receives
 
     def _are_unrelated(self, first: Rows, second: Rows) -> NDArray[np.bool_]:
-        is_related = self.precedes(first, second) | self.precedes(second, first)
+        is_related = self.surely_precedes(first, second) | self.surely_precedes(second, first)
         unrelated: NDArray[np.bool_] = (first != second) & ~is_related
         return unrelated
 
@@ -570,7 +585,7 @@ class HappensBefore:
         """
         first = self.trace.row(first)
         second = self.trace.row(second)
-        if not bool(self.precedes(first, second)):
+        if not bool(self.surely_precedes(first, second)):
             return np.empty(0, np.int64)
         if self.trace.process[first] == self.trace.process[second]:
             return np.array([first, second], np.int64)
@@ -587,7 +602,7 @@ class HappensBefore:
         early = self.program.index[edges.targets] < frontier[self.trace.process[edges.targets]]
         receives = edges.targets[early]
         sends = edges.sources[early]
-        after = (sends == first) | self.precedes(np.full(len(sends), first), sends)
+        after = (sends == first) | self.surely_precedes(np.full(len(sends), first), sends)
         return receives[after], sends[after]
 
     def _fewest_messages(self, first: int, second: int, receives: Rows, sends: Rows) -> Rows:
@@ -649,11 +664,11 @@ class HappensBefore:
         second = self.trace.row(second)
         if first in self.senders(second).tolist():
             return self._edge_reason(second)
-        if bool(self.precedes(first, second)):
+        if bool(self.surely_precedes(first, second)):
             if self.trace.process[first] == self.trace.process[second]:
                 return SAME_PROCESS
             return HAPPENS_BEFORE
-        if bool(self.precedes(second, first)):
+        if bool(self.surely_precedes(second, first)):
             return "after"
         is_unknown = first == second or bool(self.is_unknown(first, second))
         return "order unknown" if is_unknown else "concurrent"

@@ -47,17 +47,13 @@ class MissingLinks:
         is_unlinked[messages.orphans] &= isin(sender[messages.orphans], with_events)
         self.receives: Int64 = np.flatnonzero(is_unlinked)
 
-    def may_link(self, first: Int64, second: Int64) -> Bool:
-        """Whether a chain with a missing link may lead from one event to the other, elementwise."""
-        trace = self.trace
-        forward = self._follows_unlinked[second] & (trace.kind[first] != Kind.FAULT)
-        backward = self._follows_unlinked[first] & (trace.kind[second] != Kind.FAULT)
-        if (lamport := trace.get("lamport")) is not None:
+    def may_lead(self, first: Int64, second: Int64) -> Bool:
+        """Whether a chain with a missing link may lead from `first` to `second`, elementwise."""
+        may_lead: Bool = self._follows_unlinked[second] & (self.trace.kind[first] != Kind.FAULT)
+        if (lamport := self.trace.get("lamport")) is not None:
             lacks_stamp = ~(lamport.filled[first] & lamport.filled[second])
-            forward &= lacks_stamp | (lamport.array[first] < lamport.array[second])
-            backward &= lacks_stamp | (lamport.array[second] < lamport.array[first])
-        may_link: Bool = forward | backward
-        return may_link
+            may_lead &= lacks_stamp | (lamport.array[first] < lamport.array[second])
+        return may_lead
 
     @cached_property
     def _follows_unlinked(self) -> Bool:

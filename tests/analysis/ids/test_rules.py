@@ -100,6 +100,27 @@ def test_the_order_between_logs_allows_for_their_clocks(worker, skew, expected):
     assert outcome(logs, "charged only after queued", complete=True, skew=skew) == expected
 
 
+@pytest.mark.parametrize(("queued", "charged", "rule", "expected"), [
+    ("04", "03", "charged only after queued", "unknown"),
+    ("04", "03", THEN, "unknown"),
+    ("04", "03.900", "charged only after queued", "unknown"),
+    ("04", "04", "charged only after queued", "holds"),
+    ("04.900", "04", "charged only after queued", "holds"),
+    ("04.900", "04", THEN, "holds"),
+    ("04", "06", f"{THEN} within 2s", "holds"),
+    ("04", "07", f"{THEN} within 2s", "unknown"),
+    ("04", "08", f"{THEN} within 2s", "o-1"),
+])  # fmt: skip
+def test_rounded_times_prevent_a_violation_but_earn_no_pass(queued, charged, rule, expected):
+    logs = {
+        "web.log": f"2026-03-04 09:00:{queued} queued o-1",
+        "worker.log": f"2026-03-04 09:00:{charged} charged o-1",
+    }
+    assert outcome(logs, rule, complete=True) == expected
+    if expected == "unknown":
+        assert outcome(logs, rule, complete=True, skew="1s") == "holds"
+
+
 @pytest.mark.slow
 def test_a_worker_may_be_cut_off_before_its_first_step():
     logs = {"web.log": "1 queued o-1 / 2 queued o-2", "w1.log": "3 charged o-1 / 5001 idle"}

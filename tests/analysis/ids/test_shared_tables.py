@@ -74,12 +74,13 @@ def test_declared_rows_decide_and_otherwise_rows_and_times_together_prevent_a_pa
     by_rows = find_broken(rows, lambda a, b: a.number < b.number, deadline=3)
     assert find_suspects(rows, rng, order="lines") == [[broken, set()] for broken in by_rows]
 
-    by_either = find_broken(rows, lambda a, b: a.number < b.number or a.second <= b.second, 3)
+    by_either = find_broken(rows, lambda a, b: a.number < b.number or a.second <= b.second, 2)
+    as_written = find_broken(rows, lambda a, b: a.number < b.number, deadline=2)
     with_slack = find_broken(rows, lambda a, b: a.second <= b.second + 1, deadline=3)
     for number, (accused, suspected) in enumerate(find_suspects(rows, rng)):
         assert accused == with_slack[number]
         assert by_either[number] <= accused | suspected
-        assert not suspected - by_rows[number]
+        assert not suspected - as_written[number]
 
 
 @pytest.mark.slow

@@ -372,6 +372,28 @@ def test_a_mapping_numbers_the_reports_about_each_process(
         f"bank,balance,arriving\na,4,0\nb,5,0\nb,3,{arriving}\na,4,0\n"
     )
     trace = tracekit.read_trace(tmp_path / "run.csv", str(tmp_path / "map.toml"))
-    result = tracekit.analyze(trace)[NAME]
+    result = checks()[NAME].run(Execution(trace), Options())
     assert result.verdict is verdict
     assert result.examined["totals"] == 2
+
+
+def test_different_sums_are_only_suspected_unless_the_total_is_declared() -> None:
+    later = results(2, a=4, b=7, ab=0, ba=0)
+    result = tracekit.analyze(built(results(1, a=4, b=5, ab=0, ba=0) + later))[NAME]
+    assert result.verdict is UNKNOWN and result.suspected
+    assert tracekit.analyze(built(results(1, 9, a=4, b=5, ab=0, ba=0) + later)).exit_code == 1
+
+
+@pytest.mark.parametrize("named", [(), NAME])
+@pytest.mark.parametrize(("of_b", "exit_code"), [(100, 3), (105, 0)])
+def test_states_without_channels_pass_only_if_they_reach_the_total(
+    of_b: int, exit_code: int, named: str, tmp_path: Path
+) -> None:
+    steps = [f"B saves {of_b}", "B gets 5 from A"][:: 1 if of_b == 100 else -1]
+    (tmp_path / "bank.log").write_text("\n".join(["A pays B 5", "A saves 95", *steps, ""]))
+    lines = [
+        "{process} saves {value} => record total=200",
+        "{process} pays {peer} {value} => send",
+        "{process} gets {value} from {peer} => receive",
+    ]
+    assert tracekit.analyze(tmp_path / "bank.log", lines=lines, checks=named).exit_code == exit_code

@@ -218,7 +218,7 @@ class TestWrongVectors:
             assert all(x <= y for x, y in zip(kept[a]["vclock"], kept[b]["vclock"], strict=True))
         n = len(rows)
         for i, j in product(range(n), repeat=2):
-            if hb.concurrent(i, j):
+            if hb.concurrent(i, j, unknown=False):
                 assert (i in good and j in good) or rows[i]["process"] == rows[j]["process"]
         if len(hb.unordered):
             assert "left unordered" in hb.words
@@ -278,7 +278,7 @@ def test_events_without_clocks_are_ordered_by_program_order_only() -> None:
     hb = recovered(rows)
     assert hb.unordered.tolist() == [2]
     assert bool(hb.precedes(0, 2)), "by way of b:0"
-    assert not bool(hb.concurrent(2, 3)) and bool(hb.concurrent(1, 3))
+    assert hb.is_unknown(2, 3) and bool(hb.concurrent(1, 3))
     assert "1 events without clocks" in hb.words
 
 

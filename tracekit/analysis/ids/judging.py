@@ -17,7 +17,7 @@ from tracekit.analysis.ids.owners import Mentions
 from tracekit.analysis.ids.rules import Form, Rule
 from tracekit.analysis.ids.steps import StepLines
 from tracekit.analysis.ids.stories import Stories
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.english.headers import shorten_line
@@ -182,8 +182,10 @@ class Judge:
         is_reversed = order.is_broken_as_written(self.rule.within_ns, needs_earlier=needs_earlier)
         text = "the times are rounded, and a service may have logged its step late"
         advice = "log finer times, or add --skew 1s if steps may be logged that late"
-        if self.settings.order is None and len(unique(self.journal.file)) == 1:
-            advice = f"{self._by_lines}, if the rows order the steps; otherwise {advice}"
+        if np.ptp(self.journal.file) == 0:
+            is_reversed &= self.settings.order is None
+            if self.rule.within_ns is None:
+                advice = f"{self._by_lines}, if the rows order the steps; otherwise --order times"
         return DoubtedLines(is_reversed & ~is_broken, Statement(Why.ORDER_UNKNOWN, text), advice)
 
     # A step that is there twice

@@ -114,12 +114,15 @@ class Order:
 
         Times in whole seconds give a second of slack, which must not excuse such a line.
         """
+        are_tables = all(log.cells for log in self._logs)
+        if self._resolution_ns < LOGGING_DELAY_NS and not are_tables:
+            return np.zeros(len(self.lines), np.bool_)
         by_rows = self
-        if not self._is_exact and all(log.cells for log in self._logs):
+        if are_tables and not self._is_exact:
             by_rows = Order(self.journal, self.lines, self.partners, self._skew_ns, "lines")
 
         # A finer time within the same tick of the coarsest clock contradicts nothing.
-        into_tick = self._times % max(self._resolution_ns, 1)
+        into_tick = self._times % self._resolution_ns
         ahead_ns = np.maximum(self._resolution_ns - into_tick - 1, self._tolerance_ns)
         start: Int64 | int = 0
         stop = np.full(len(self.lines), len(self.journal))

@@ -74,6 +74,10 @@ def _judge_successors(machines: Machines, spans: Spans) -> Finding:
             run = machines.trace.whole
             shows_restarts = (run.is_kind(Kind.RESTART) & (run.seq > 0)).any()
             is_known = np.where(goes_forward, "smr.install" in run.names, shows_restarts)
+            # A no-op would explain one replica's skip, but only a second one shows that it is so.
+            is_alone = is_usual & (_count_in_gaps(cases) == 1)
+            is_known &= ~is_alone
+            is_usual &= ~is_alone
         if machines.trace.has_other_parts:
             needs_others = is_usual & goes_forward & ~is_in_order
             if (needs_others & is_known).any():
@@ -141,11 +145,16 @@ def _find_highest_before(index: Int64, replica: Int64) -> Int64:
 
 def _skips_commands(machines: Machines, cases: Spans) -> Bool:
     """Returns which steps pass over an index that some replica applies, unlike Raft's no-ops."""
+    return _count_in_gaps(cases, machines.execution.derive(find_spans)[machines.applied]) > 0
+
+
+def _count_in_gaps(cases: Spans, others: Spans | None = None) -> Int64:
+    """Counts the other spans, or else the gaps, among the indexes that each step passes over."""
     skips = cases.low > cases.before + 1
     gaps = replace(cases, low=cases.before + 1, high=cases.low - 1)[skips]
-    applied = machines.execution.derive(find_spans)[machines.applied]
-    skips[skips] = count_overlaps(gaps, applied) > 0
-    return skips
+    counts = np.zeros(len(cases), np.int64)
+    counts[skips] = count_overlaps(gaps, gaps if others is None else others)
+    return counts
 
 
 def _find_evidence(machines: Machines, step: int, previous: int) -> list[int]:

@@ -25,14 +25,15 @@ snapshot and process, and `s` holds all events. An event is given by its positio
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, isin
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.rules.answers import NO
-from tracekit.checks.rules.rule import Finding, never, rule, together
+from tracekit.checks.rules.rule import Finding, never, rule, suspect, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.chandy_lamport import has_markers
 from tracekit.checks.snapshot.cuts import BY_IDS, are_logged_last, judge_cuts
@@ -41,10 +42,11 @@ from tracekit.checks.snapshot.in_flight import judge_channels
 from tracekit.checks.snapshot.lai_yang import has_colors
 from tracekit.checks.snapshot.reading import INIT, RECORD
 from tracekit.checks.snapshot.recorded import Recorded
-from tracekit.checks.snapshot.totals import judge_totals
+from tracekit.checks.snapshot.totals import NO_AMOUNTS, TOTAL_MAY_CHANGE, judge_totals
 from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.checks.snapshot.violations import describe_violation, snapshot_name
 from tracekit.results import CUT_UNCHECKED, Violation
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import Kind
 
 NO_EVIDENCE = Statement(
@@ -52,6 +54,13 @@ NO_EVIDENCE = Statement(
 ).with_step(
     "log message ids (message), the states' vector clocks (vclock), "
     "or amounts (snapshot.value and snapshot.total)"
+)
+CONSTANT_TOTAL = Guess(
+    Assumed.CONVENTION,
+    "the total never changes",
+    "assumed",
+    "--check snapshot.consistent",
+    [Alternative("deposits change it", "no total is declared", NO_AMOUNTS, reverses=(VIOLATION,))],
 )
 
 
@@ -75,9 +84,8 @@ def judge_results(r: Recorded) -> Finding:
     """Judges the cuts, the channels and the totals, as far as the log shows them."""
     cuts = judge_cuts(r)
     totals = judge_totals(r)
-    findings = [finding for finding in (cuts, totals) if finding]
     why_unreadable = (*r.why_vague(), *_why_ambiguous(r))
-    if not findings and not (why_unreadable and _has_evidence(r)):
+    if not cuts and not totals and not (why_unreadable and _has_evidence(r)):
         return Finding(0)
 
     complete = int(r.has_all_states.sum())
@@ -87,6 +95,15 @@ def judge_results(r: Recorded) -> Finding:
     if cuts and cuts.method == BY_IDS and total_count and _seem_printed_at_exit(r):
         cut_count = 0
         channels = Finding(0)
+
+    once = _recorded_once(r)
+    if totals and len(totals.broken) and not len(r.execution.derive(Amounts).totals):
+        # The guess would withdraw the other violations too, which do not depend on it.
+        if any(len(other.broken) for other in (cuts, channels, once) if other):
+            totals = suspect(totals, TOTAL_MAY_CHANGE)
+        else:
+            totals = replace(totals, rests_on=(*totals.rests_on, CONSTANT_TOTAL))
+    findings = [finding for finding in (cuts, totals) if finding]
 
     judged = [f"cuts by {cuts.method}"] if cuts and cuts.method and cut_count else []
     if totals and totals.facts:
@@ -111,11 +128,11 @@ def judge_results(r: Recorded) -> Finding:
         "state",
         *findings,
         channels,
-        _recorded_once(r),
+        once,
         examined=examined,
         by_unit=by_unit,
         reasons=(*why_unreadable, *_why_incomplete(r, examined)),
-        suspected=(totals.suspected if totals else ()) + channels.suspected,
+        suspected=channels.suspected,
         facts=facts,
         remark=remark,
         rests_on=tuple(assumption for finding in findings for assumption in finding.rests_on),

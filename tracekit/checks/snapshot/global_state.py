@@ -13,11 +13,11 @@ from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.rules.facts import expand_ranges
-from tracekit.checks.rules.rule import Finding, find_earliest, together
+from tracekit.checks.rules.rule import Finding, find_earliest, suspect, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.recorded import FirstRecorded
-from tracekit.checks.snapshot.totals import CHANNELS_UNCHECKED, judge_totals
+from tracekit.checks.snapshot.totals import CHANNELS_UNCHECKED, TOTAL_MAY_CHANGE, judge_totals
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes, Pairs
 from tracekit.checks.snapshot.violations import (
     Describer,
@@ -107,7 +107,10 @@ def forbid_crossings(
 def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     """The finished snapshots add up to the total. Without one, they are expected to agree."""
     r = s.execution.derive(FirstRecorded)
-    return judge_totals(r, finished=unique(whole.snapshot)) or Finding(0)
+    finding = judge_totals(r, finished=unique(whole.snapshot)) or Finding(0)
+    if len(finding.broken) and not len(s.execution.derive(Amounts).totals):
+        return suspect(finding, TOTAL_MAY_CHANGE)
+    return finding
 
 
 def _why_channels_matter(s: Snapshots, whole: Channels) -> Iterator[Statement]:

@@ -8,7 +8,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.checks.rules.answers import MAYBE, NO, YES
-from tracekit.checks.rules.rule import Finding, suspect
+from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
 from tracekit.checks.snapshot.recorded import EVERY_SENDER, Recorded
 from tracekit.checks.snapshot.traffic import UNRECORDED
@@ -28,12 +28,10 @@ NO_CHANNELS = Statement(
     "the states of the channels are not logged (snapshot.channel_state)",
     excusable=False,
 ).with_step("log the state of each channel")
+NO_AMOUNTS = "leave the amounts out of the recorded states"
 TOTAL_MAY_CHANGE = Statement(
     Why.AMBIGUOUS, "But no total is declared, and deposits may have changed it."
-).with_step(
-    "if the total is constant, declare it (total=N, or snapshot.total); if not, leave the amounts "
-    "out of the recorded states"
-)
+).with_step(f"if the total is constant, add --check snapshot.consistent; if not, {NO_AMOUNTS}")
 SHARES_MISSING = Statement(
     Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
 )
@@ -170,7 +168,7 @@ def judge_totals(r: Recorded, finished: Int64 | None = None) -> Finding | None:
     is_open = sums.is_summed & ~is_right & ~is_wrong
     # A snapshot must account for what is in flight, unless another check adds up its channels.
     if s.logs_channels and not sums.has_channels:
-        is_open &= exceeds | ~_may_be_in_flight(sums, total - sums.held)
+        is_open &= exceeds
     examined = int((is_right | is_wrong).sum())
     if model is not None and examined < 2 and not is_wrong.any():
         examined = 0
@@ -194,7 +192,7 @@ def judge_totals(r: Recorded, finished: Int64 | None = None) -> Finding | None:
     def describe(number: int) -> Violation:
         return describe_sum(sums.amounts, r.parts_of(number), total, right_parts, model_name)
 
-    finding = Finding(
+    return Finding(
         examined,
         wrong,
         Describer(describe, r.id.take),
@@ -204,20 +202,6 @@ def judge_totals(r: Recorded, finished: Int64 | None = None) -> Finding | None:
         rests_on=tuple(_assumptions(sums, is_right, is_wrong)),
         facts={"conserved total": sums.amounts.scale.as_json(total)} if is_established else {},
     )
-    return suspect(finding, TOTAL_MAY_CHANGE) if wrong and model is not None else finding
-
-
-def _may_be_in_flight(sums: Sums, shortfall: Int64) -> Bool:
-    """Whether the messages that cross each cut may carry what its states lack of the total."""
-    s = sums.s
-    amounts = sums.amounts
-    if not amounts.is_carried.any() or s.computation.stray.any() or sums.r.is_reused.any():
-        return np.full(len(shortfall), True)
-    c = s.channels(sums.r.id)
-    channel, message = s.in_flight(c, *s.cut(c))
-    in_flight = np.zeros(len(shortfall), np.int64)
-    np.add.at(in_flight, channel // len(s.channel_ends[0]), np.abs(amounts.carried[message]))
-    return np.asarray(amounts.is_zero(shortfall - in_flight, sums.terms) != NO)
 
 
 def _most_typical(sums: Sums) -> int:

@@ -20,7 +20,7 @@ from tracekit.inputs.assemble.grouping import HOUR_NS, MAX_TRIED
 from tracekit.inputs.find.process_names import name_files
 from tracekit.trace.join import shared_without_seq
 from tracekit.trace.provenance.guesses import Alternative, Guess, in_every_reading
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import WEIGHT, Trace
 
 Origins = dict[Trace, tuple[str, ...]]
 NAMED_BY_FILES = Statement(
@@ -36,7 +36,9 @@ def seem_hosts(logs: Origins) -> bool:
     # A name that other processes use, or a server's name, means one process on every host.
     if any(log.run.marks.is_test or "peer" in log or "vclock" in log for log in active):
         return False
-    if all(map(SERVER_NAME.fullmatch, shared_without_seq(active))):
+    shared = shared_without_seq(active)
+    are_clients = any("f" in log or "lock.grant" in log.names for log in active)
+    if not shared or (all(map(SERVER_NAME.fullmatch, shared)) and not are_clients):
         return False
     if all(map(RUN_NAME.match, _name_hosts(logs).values())):
         return False
@@ -52,7 +54,8 @@ def seem_hosts(logs: Origins) -> bool:
 def guess_separate_hosts(logs: Origins, join: Callable[[Origins], Trace]) -> Guess:
     """Returns the guess that logs which `seem_hosts` are separate runs."""
     thread = min(shared_without_seq(list(logs)))
-    joined = partial(join, logs) if len(logs) <= MAX_TRIED else None
+    are_samples = any(WEIGHT in log for log in logs)
+    joined = None if are_samples or len(logs) > MAX_TRIED else partial(join, name_by_files(logs))
     reading = f"they are one run, and each file has its own {thread}"
     other = Alternative(reading, "they overlap in time", "--join", joined)
     chosen = "the files are separate runs"

@@ -45,6 +45,7 @@ if TYPE_CHECKING:
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
 """Such a file is never skipped: if it cannot be read, a test may have crashed while recording
 it."""
+UNREADABLE = (ErrorKind.UNKNOWN_FORMAT, ErrorKind.FOREIGN_BINARY)
 DOCUMENTS = ("readme", "license", "notes", "requirements")
 
 
@@ -118,7 +119,11 @@ def read_runs(
         if join and any(path not in inputs.skipped for path in failed):
             continue  # a part of a run may show false violations
 
-        unknown = [path for path in inputs.skipped if _may_hide_events(path, failed, inputs)]
+        unknown = [
+            path
+            for path, error in failed.items()
+            if error.kind in UNREADABLE and inputs.skipped.get(path) == error.summary
+        ]
         runs = _group(logs, join, merge_spans)
         guesses: list[tuple[str, ...]] = [()] * len(runs)
         if join is None and len(logs) > 1:
@@ -187,27 +192,22 @@ def _skip_strays(
     return skipped
 
 
-def _may_hide_events(path: str, failed: Mapping[str, TracekitError], inputs: Inputs) -> bool:
-    """Whether a file was skipped only because nothing could read it, and is not a document."""
-    error = failed.get(path)
-    if error is None or inputs.skipped[path] != error.summary:
-        return False
-    is_unknown = error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.FOREIGN_BINARY)
-    return is_unknown and Path(path).stem.lower() not in DOCUMENTS
-
-
 def _doubt_skipped(logs: Origins, unknown: Sequence[str]) -> list[Guess]:
     """Returns a guess that blocks a pass, if a file with the extension of a log was not read."""
     own = _files_of(logs)
     suffixes = {suffix for file in own for suffix in Path(file).suffixes}
     alike = [path for path in _find_beside(own, unknown) if suffixes & set(Path(path).suffixes)]
+    alike = [path for path in alike if Path(path).stem.lower() not in DOCUMENTS]
     if not alike:
         return []
     evidence = f"{alike[0]} could not be read, and has the extension of a file that was"
     advice = "write it in the format of the others, or describe all files with --line"
-    other = Alternative("it belongs to the run", evidence, advice, reverses=(PASS,))
+    # This spares the checks that read the lines of all files themselves, such as `progress`.
+    fields = tuple(sorted({name for log in logs for name in (*log.columns, *log.names)}))
+    other = Alternative("it belongs to the run", evidence, advice, reverses=(PASS,), fields=fields)
     chosen = "the skipped files have no events"
-    return [Guess(Assumed.READER, chosen, "assumed", "name only the files to check", [other])]
+    declare = "name only the files to check"
+    return [Guess(Assumed.READER, chosen, "assumed", declare, [other], skipped=alike[0])]
 
 
 def _find_beside(own: Sequence[str], paths: Iterable[str]) -> list[str]:
@@ -425,7 +425,7 @@ def _may_skip(
         return False
     if ALWAYS_RECORDINGS.intersection(Path(path).suffixes):
         return False
-    return error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.FOREIGN_BINARY, ErrorKind.EMPTY_FILE)
+    return error.kind in (*UNREADABLE, ErrorKind.EMPTY_FILE)
 
 
 def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
@@ -494,14 +494,10 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
     for numbers in by_test.values():
         logs = {log: files for number in numbers for log, files in runs[number].items()}
         if len(numbers) > 1 and seem_hosts(logs):
-            guess = guess_separate_hosts(logs, partial(_join_hosts, config))
+            guess = guess_separate_hosts(logs, partial(as_run, config=config))
             for number in numbers:
                 guesses[number] += (guess,)
     return guesses
-
-
-def _join_hosts(config: Config, logs: Origins) -> Trace:
-    return as_run(name_by_files(logs), config)
 
 
 def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, ...]) -> None:
