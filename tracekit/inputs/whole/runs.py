@@ -23,6 +23,7 @@ from tracekit.inputs.find.paths import Files, existing, find_files
 from tracekit.inputs.find.table_parts import as_file
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.recognize.binaries import is_data_file
+from tracekit.inputs.recognize.catalog import find_format
 from tracekit.inputs.recognize.choice import Choice, find_function, has_lines
 from tracekit.inputs.recognize.detection import late_start
 from tracekit.inputs.recognize.drafting import is_table
@@ -198,13 +199,13 @@ def _doubt_skipped(logs: Origins, unknown: Sequence[str]) -> list[Guess]:
     suffixes = {suffix for file in own for suffix in Path(file).suffixes}
     alike = [path for path in _find_beside(own, unknown) if suffixes & set(Path(path).suffixes)]
     alike = [path for path in alike if Path(path).stem.lower() not in DOCUMENTS]
-    if not alike:
+    # The reader of a well-known server's logs has searched such files, and found none of its lines.
+    formats = [find_format(reader) for log in logs for reader in readers_of(log)]
+    if not alike or all(format and format.scattered for format in formats):
         return []
     evidence = f"{alike[0]} could not be read, and has the extension of a file that was"
     advice = "write it in the format of the others, or describe all files with --line"
-    # This spares the checks that read the lines of all files themselves, such as `progress`.
-    fields = tuple(sorted({name for log in logs for name in (*log.columns, *log.names)}))
-    other = Alternative("it belongs to the run", evidence, advice, reverses=(PASS,), fields=fields)
+    other = Alternative("it belongs to the run", evidence, advice, reverses=(PASS,))
     chosen = "the skipped files have no events"
     declare = "name only the files to check"
     return [Guess(Assumed.READER, chosen, "assumed", declare, [other], skipped=alike[0])]
