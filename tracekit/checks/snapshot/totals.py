@@ -23,6 +23,15 @@ CHANNELS_UNCHECKED = Statement(
 STILL_RECORDING = Statement(
     Why.EVENTS_MISSING, "the log may end before its channels are recorded"
 ).with_step("describe `receive-marker`, or add --complete")
+NO_CHANNELS = Statement(
+    Why.EVENTS_MISSING,
+    "the states of the channels are not logged (snapshot.channel_state)",
+    excusable=False,
+).with_step("log the state of each channel")
+NO_AMOUNTS = "leave the amounts out of the recorded states"
+TOTAL_MAY_CHANGE = Statement(
+    Why.AMBIGUOUS, "But no total is declared, and deposits may have changed it."
+).with_step(f"if the total is constant, add --check snapshot.consistent; if not, {NO_AMOUNTS}")
 SHARES_MISSING = Statement(
     Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
 )
@@ -130,11 +139,9 @@ class Sums:
         return f"{outsider} exchanges messages with the others and logs no state"
 
 
-def judge_totals(r: Recorded, has_cuts: bool, finished: Int64 | None = None) -> Finding | None:
+def judge_totals(r: Recorded, finished: Int64 | None = None) -> Finding | None:
     """The snapshots add up to the total, or else to the same sum. None if the log supports neither.
 
-    has_cuts: whether the cuts are judged, so that a log without channel states need not account for
-        the total.
     finished: see `Sums`.
     """
     sums = Sums(r, finished)
@@ -159,9 +166,9 @@ def judge_totals(r: Recorded, has_cuts: bool, finished: Int64 | None = None) -> 
     is_wrong = is_comparable & (adds_up == NO) & (sums.is_complete | exceeds)
     is_right = sums.seems_complete & (adds_up == YES)
     is_open = sums.is_summed & ~is_right & ~is_wrong
-    # An algorithm must account for what is in flight, unless another check adds up its channels.
-    if has_cuts and not sums.has_channels and (s.logs_channels or not sums.has_algorithm):
-        is_open &= exceeds | ~_may_be_in_flight(sums, total - sums.held)
+    # A snapshot must account for what is in flight, unless another check adds up its channels.
+    if s.logs_channels and not sums.has_channels:
+        is_open &= exceeds
     examined = int((is_right | is_wrong).sum())
     if model is not None and examined < 2 and not is_wrong.any():
         examined = 0
@@ -197,19 +204,6 @@ def judge_totals(r: Recorded, has_cuts: bool, finished: Int64 | None = None) -> 
     )
 
 
-def _may_be_in_flight(sums: Sums, shortfall: Int64) -> Bool:
-    """Whether the messages that cross each cut may carry what its states lack of the total."""
-    s = sums.s
-    amounts = sums.amounts
-    if not amounts.is_carried.any() or s.computation.stray.any() or sums.r.is_reused.any():
-        return np.full(len(shortfall), True)
-    c = s.channels(sums.r.id)
-    channel, message = s.in_flight(c, *s.cut(c))
-    in_flight = np.zeros(len(shortfall), np.int64)
-    np.add.at(in_flight, channel // len(s.channel_ends[0]), np.abs(amounts.carried[message]))
-    return np.asarray(amounts.is_zero(shortfall - in_flight, sums.terms) != NO)
-
-
 def _most_typical(sums: Sums) -> int:
     """The first of the most complete snapshots that has their most common sum."""
     choices = (sums.is_complete, sums.seems_complete, sums.is_summed, np.full(len(sums.held), True))
@@ -243,7 +237,7 @@ def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
     r = sums.r
     names = sums.s.names
     if not sums.s.logs_channels:
-        return sums.why_open or "the states of the channels are not logged (snapshot.channel_state)"
+        return sums.why_open or NO_CHANNELS
     if not sums.lists_channels[number]:
         channel = int(np.argmax(r.channel_at[number] == UNRECORDED))
         sender = r.sender[channel]
