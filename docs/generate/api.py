@@ -42,7 +42,10 @@ MEMBERS = {
         "size nodes traces kill_signal refuses_root command is_ready is_leader prepare set_up "
         "endpoint fail_over rejoin port address proxy folder others run start"
     ),
-    "Cut": "order counts of past consistent doubtful offending in_flight undelivered largest_below smallest_above",
+    "Cut": (
+        "order counts of past consistent is_consistent doubtful offending in_flight undelivered "
+        "largest_below smallest_above"
+    ),
     "Execution": "trace happens_before witness",
     "Format": "name summary can_read read example can_read_folder",
     "HappensBefore": "precedes concurrent is_unknown past future path frontiers lamport edges to_networkx",
@@ -70,7 +73,7 @@ WITHOUT_SIGNATURE = ("CheckResult", "Event", "Result", "Run", "Specification", "
 
 SUMMARY_ONLY = (
     "Cut", "definitely", "extremes", "HappensBefore.concurrent", "HappensBefore.is_unknown",
-    "HappensBefore.past", "HappensBefore.path", "Trace.to_pandas",
+    "HappensBefore.past", "HappensBefore.precedes", "HappensBefore.path", "Trace.to_pandas",
 )  # fmt: skip
 """Few users need more than the first paragraph of these, or another page says the same."""
 

@@ -46,7 +46,7 @@ def test_causes_appear_above_their_effects() -> None:
         rows = neighbourhood(execution, row).tolist()
         assert row in rows
         for i, above in enumerate(rows):
-            assert not any(bool(order.precedes(below, above)) for below in rows[i + 1 :])
+            assert not any(bool(order.surely_precedes(below, above)) for below in rows[i + 1 :])
         drawn = lanes(execution, rows, row).splitlines()
         assert len(drawn) == len(rows) + 1
         assert sum("◆" in line for line in drawn) == 1

@@ -133,8 +133,8 @@ def test_shiviz_keeps_happens_before(
     one, other = np.meshgrid(np.arange(len(rows)), np.arange(len(rows)))
     before = Execution(trace).happens_before
     after = Execution(again).happens_before
-    recovered = after.precedes(np.array(same)[one], np.array(same)[other])
-    assert (before.precedes(one, other) == recovered).all()
+    recovered = after.surely_precedes(np.array(same)[one], np.array(same)[other])
+    assert (before.surely_precedes(one, other) == recovered).all()
 
 
 def test_shiviz_refuses_what_it_cannot_read(tmp_path: Path) -> None:

@@ -34,7 +34,7 @@ def check_against_definition(rows: list[Row]) -> None:
     before = oracle.happens_before(rows, edges)
     n = len(rows)
     pairs = np.array(list(product(range(n), repeat=2)), np.int64).reshape(-1, 2)
-    found = hb.precedes(pairs[:, 0], pairs[:, 1])
+    found = hb.surely_precedes(pairs[:, 0], pairs[:, 1])
     assert {(i, j) for (i, j), yes in zip(pairs.tolist(), found, strict=True) if yes} == before
     concurrent = hb.concurrent(pairs[:, 0], pairs[:, 1], unknown=True)
     assert all(
@@ -120,7 +120,7 @@ class TestAgainstDefinition:
         assert cycle and set(cycle) <= cyclic
         ordered = [i for i in range(len(rows)) if i not in set(hb.unordered.tolist())]
         for i, j in product(ordered, repeat=2):
-            assert bool(hb.precedes(i, j)) == ((i, j) in before), (
+            assert bool(hb.surely_precedes(i, j)) == ((i, j) in before), (
                 "what does not depend on the cycle is still ordered"
             )
 
@@ -162,7 +162,7 @@ def test_networkx_has_the_same_relation(rows: list[Row]) -> None:
     for i, j in product(range(len(rows)), repeat=2):
         a = execution.trace.event(i)
         b = execution.trace.event(j)
-        assert closure.has_edge(a, b) == bool(execution.happens_before.precedes(i, j))
+        assert closure.has_edge(a, b) == bool(execution.happens_before.surely_precedes(i, j))
 
 
 def test_a_cycle_is_reported_with_its_messages() -> None:
@@ -191,7 +191,7 @@ def test_one_process_a_request() -> None:
     for row in rows:
         builder.add(row)
     hb = Execution(builder.build()).happens_before
-    assert hb.precedes([0, 0, 2], [1, 79_999, 0]).tolist() == [True, True, False]
+    assert hb.surely_precedes([0, 0, 2], [1, 79_999, 0]).tolist() == [True, True, False]
     assert hb.lamport([1, 79_999]).tolist() == [2, 80_000]
 
 

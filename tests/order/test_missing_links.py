@@ -46,6 +46,9 @@ def test_an_ordered_pair_is_unknown_or_keeps_its_order(seed, left_out):
 
 def test_a_cut_with_a_receive_of_an_unknown_send_is_undecided():
     order = order_of([{"process": "a", "kind": "send"}, {"process": "b", "kind": "receive"}])
+    with pytest.raises(TracekitError, match="a:0 and b:0"):
+        order.precedes("a:0", "b:0")
+    assert not order.precedes("b:0", "a:0")
     cut = Cut.of(order, {"b": 1})
     with pytest.raises(TracekitError, match="b:0"):
         assert cut.consistent

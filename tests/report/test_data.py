@@ -101,7 +101,7 @@ def test_causes_come_first_whatever_the_clocks_say(execution: Execution) -> None
     n = len(execution.trace)
     assert sorted(rows.tolist()) == list(range(n))
     later, earlier = np.tril_indices(n, -1)
-    assert not execution.happens_before.precedes(rows[later], rows[earlier]).any()
+    assert not execution.happens_before.surely_precedes(rows[later], rows[earlier]).any()
 
 
 def test_where_clocks_agree_events_stand_in_time() -> None:

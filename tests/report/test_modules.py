@@ -123,7 +123,7 @@ def test_paths_lead_from_event_to_event(answers: list[tuple[Execution, Columns, 
         rows = columns.rows
         for a, paths in enumerate(answer["paths"]):
             for b, path in enumerate(paths):
-                related = a == b or bool(run.happens_before.precedes(rows[a], rows[b]))
+                related = a == b or bool(run.happens_before.surely_precedes(rows[a], rows[b]))
                 if Kind.FAULT in run.trace.kind[rows[[a, b]]]:
                     continue
                 assert (path is not None) == related
@@ -190,7 +190,7 @@ def test_a_part_of_a_run_says_nothing_false(tab: Tab) -> None:
         rows.tolist(), stretch, found, strict=True
     ):
         same = np.full_like(rows, row)
-        cases = [rows == row, order.precedes(rows, same), order.precedes(same, rows)]
+        cases = [rows == row, order.surely_precedes(rows, same), order.surely_precedes(same, rows)]
         truth = np.select(cases, ["self", "past", "future"], "concurrent")
         for said, true, other in zip(relations, truth, stretch, strict=True):
             assert said == true or (said == "unknown" and (own != other or own < 0))

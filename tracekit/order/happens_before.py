@@ -379,19 +379,16 @@ class HappensBefore:
         """Where the edges come from. All edges of a trace have the same origin."""
         return self.messages.origin if self.recovered is None else Origin.CAUSAL
 
-    def precedes(self, first: Any, second: Any, *, unknown: bool | None = False) -> Bool:
+    def precedes(self, first: Any, second: Any, *, unknown: bool | None = None) -> Bool:
         """Whether `first` happens strictly before `second`, elementwise.
 
         unknown: as for `concurrent`.
         """
         first = self.trace.rows(first)
         second = self.trace.rows(second)
-        before = self.surely_precedes(first, second)
-        if unknown is False:
-            return before
         is_open = self._missing_links.may_lead(first, second) | self._has_unordered(first, second)
         is_open &= self._are_unrelated(first, second)
-        return self._settle(before, is_open, unknown, first, second)
+        return self._settle(self.surely_precedes(first, second), is_open, unknown, first, second)
 
     def surely_precedes(self, first: Any, second: Any) -> Bool:
         """Whether the recording shows that `first` happens before `second`, elementwise.

@@ -130,10 +130,10 @@ def test_a_witness_is_in_causal_order(seed: int) -> None:
             assert all(row is not None for row in rows)
             for i, later in enumerate(rows[:-1]):
                 assert not any(
-                    execution.happens_before.precedes(later, earlier) for earlier in rows[:i]
+                    execution.happens_before.surely_precedes(later, earlier) for earlier in rows[:i]
                 )
             for edge in violation.edges:
-                assert execution.happens_before.precedes(
+                assert execution.happens_before.surely_precedes(
                     judged.find(edge.start), judged.find(edge.end)
                 )
 

@@ -241,7 +241,7 @@ def test_a_witness_is_in_causal_order(steps: list[Step], processes: int, togethe
             assert all(row is not None for row in rows)
             for i, later in enumerate(rows):
                 assert not any(
-                    execution.happens_before.precedes(later, earlier) for earlier in rows[:i]
+                    execution.happens_before.surely_precedes(later, earlier) for earlier in rows[:i]
                 )
 
 

@@ -152,10 +152,10 @@ def check_order_of_witnesses(trace: Trace) -> None:
                 rows.pop()
             for i, later in enumerate(rows):
                 assert not any(
-                    execution.happens_before.precedes(later, earlier) for earlier in rows[:i]
+                    execution.happens_before.surely_precedes(later, earlier) for earlier in rows[:i]
                 )
             for edge in violation.edges:
-                assert execution.happens_before.precedes(
+                assert execution.happens_before.surely_precedes(
                     trace.find(edge.start), trace.find(edge.end)
                 )
 

@@ -379,8 +379,10 @@ def test_a_mapping_numbers_the_reports_about_each_process(
 
 def test_different_sums_are_only_suspected_unless_the_total_is_declared() -> None:
     later = results(2, a=4, b=7, ab=0, ba=0)
-    result = tracekit.analyze(built(results(1, a=4, b=5, ab=0, ba=0) + later))[NAME]
+    undeclared = built(results(1, a=4, b=5, ab=0, ba=0) + later)
+    result = tracekit.analyze(undeclared)[NAME]
     assert result.verdict is UNKNOWN and result.suspected
+    assert tracekit.analyze(undeclared, checks=NAME).exit_code == 1
     assert tracekit.analyze(built(results(1, 9, a=4, b=5, ab=0, ba=0) + later)).exit_code == 1
 
 

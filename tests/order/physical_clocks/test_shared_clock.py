@@ -111,7 +111,7 @@ def test_refuted_exactly_if_an_effect_is_stamped_before_its_cause(search: Search
         order = Execution(trace_of(events)).happens_before
         rows = [row for row, event in enumerate(events) if event["process"] in names[:2]]
         refuted = any(
-            order.precedes(a, b)
+            order.surely_precedes(a, b)
             for a in rows
             for b in rows
             if events[b]["time_ns"] < events[a]["time_ns"]

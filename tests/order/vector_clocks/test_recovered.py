@@ -70,7 +70,9 @@ def relation(hb: HappensBefore) -> set[tuple[int, int]]:
     pairs = np.array(list(product(range(n), repeat=2)), np.int64).reshape(-1, 2)
     return {
         (i, j)
-        for (i, j), yes in zip(pairs.tolist(), hb.precedes(pairs[:, 0], pairs[:, 1]), strict=True)
+        for (i, j), yes in zip(
+            pairs.tolist(), hb.surely_precedes(pairs[:, 0], pairs[:, 1]), strict=True
+        )
         if yes
     }
 
@@ -234,7 +236,7 @@ def test_one_wrong_clock_among_many_stays_one() -> None:
     rows[20] = {**rows[20], "vclock": [9_999, 0, 0, 0]}
     hb = recovered(rows)
     assert 20 in hb.unordered.tolist() and len(hb.unordered) <= 2
-    assert bool(hb.precedes(0, 59)) and hb.reason(0, 59) == "happens before"
+    assert bool(hb.surely_precedes(0, 59)) and hb.reason(0, 59) == "happens before"
     assert "contradictory clocks" in hb.words
 
 
@@ -243,16 +245,18 @@ def test_a_restart_that_resets_the_clock_makes_both_lives_ambiguous() -> None:
     rows += [{**row, "seq": row["seq"] + 5} for row in rows]
     rows.append({"process": "b", "kind": "internal", "seq": 0, "vclock": [3, 1, 0, 0]})
     hb = recovered(rows)
-    assert bool(hb.precedes(2, 10)), (
+    assert bool(hb.surely_precedes(2, 10)), (
         "whichever of the two events stamped 3 was meant, this one came before"
     )
-    assert not bool(hb.precedes(7, 10)) and not bool(hb.precedes(3, 10))
+    assert not bool(hb.surely_precedes(7, 10)) and not bool(hb.surely_precedes(3, 10))
     assert hb.reason(3, 10) == "order unknown"
-    assert bool(hb.precedes(0, 9)), "program order stays"
+    assert bool(hb.surely_precedes(0, 9)), "program order stays"
     rows[-1] = {**rows[-1], "vclock": [5, 1, 0, 0]}
     hb = recovered(rows)
     assert (
-        bool(hb.precedes(4, 10)) and not bool(hb.precedes(9, 10)) and not bool(hb.precedes(5, 10))
+        bool(hb.surely_precedes(4, 10))
+        and not bool(hb.surely_precedes(9, 10))
+        and not bool(hb.surely_precedes(5, 10))
     )
 
 
@@ -277,7 +281,7 @@ def test_events_without_clocks_are_ordered_by_program_order_only() -> None:
     del rows[2]["vclock"]
     hb = recovered(rows)
     assert hb.unordered.tolist() == [2]
-    assert bool(hb.precedes(0, 2)), "by way of b:0"
+    assert bool(hb.surely_precedes(0, 2)), "by way of b:0"
     assert hb.is_unknown(2, 3) and bool(hb.concurrent(1, 3))
     assert "1 events without clocks" in hb.words
 
@@ -309,7 +313,7 @@ def test_message_ids_win_over_vectors() -> None:
     for row in rows:
         builder.add(row)
     hb = Execution(builder.build()).happens_before
-    assert bool(hb.precedes(0, 1)) and hb.words == "order: message ids"
+    assert bool(hb.surely_precedes(0, 1)) and hb.words == "order: message ids"
     assert hb.edges().origin.tolist() == [Origin.DECLARED]
 
 
@@ -319,7 +323,9 @@ def test_networkx_has_the_same_relation(rows: list[Row]) -> None:
     hb = recovered(stamped(rows))
     closure = nx.transitive_closure(hb.to_networkx())
     for i, j in product(range(len(rows)), repeat=2):
-        assert closure.has_edge(hb.trace.event(i), hb.trace.event(j)) == bool(hb.precedes(i, j))
+        assert closure.has_edge(hb.trace.event(i), hb.trace.event(j)) == bool(
+            hb.surely_precedes(i, j)
+        )
 
 
 @pytest.mark.slow

@@ -219,7 +219,7 @@ class _Recording(_Witnesses):
 
     def _precedes(self, first: Int64, second: Int64) -> Bool:
         if "message" in self.trace or "vclock" in self.trace or "peer" in self.trace:
-            return self.execution.happens_before.precedes(first, second)
+            return self.execution.happens_before.surely_precedes(first, second)
         process = self.trace.process
         seq = self.execution.program_order.index
         precedes: Bool = (process[first] == process[second]) & (seq[first] < seq[second])

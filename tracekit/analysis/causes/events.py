@@ -106,7 +106,10 @@ class Events:
             (known > 0) & ~isin(np.arange(len(known)), self.execution.operations.process)
         )
         latest = program.rows[program.starts[servers] + known[servers] - 1]
-        return [self.trace.processes[code] for code in servers[order.precedes(call.invoke, latest)]]
+        return [
+            self.trace.processes[code]
+            for code in servers[order.surely_precedes(call.invoke, latest)]
+        ]
 
     # Following messages
 
@@ -153,7 +156,7 @@ class Events:
         issued = []
         for row in delivers[isin(delivers, np.concatenate(steps))].tolist():
             same = delivers[update.array[delivers] == update.array[row]]
-            if not self.execution.happens_before.precedes(same, row).any():
+            if not self.execution.happens_before.surely_precedes(same, row).any():
                 issued.append(same)
         return issued[0] if len(issued) == 1 else np.empty(0, np.int64)
 

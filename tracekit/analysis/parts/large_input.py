@@ -338,7 +338,8 @@ def _read_whole(files: Files, config: Config, inferred: Sequence[str]) -> Trace:
     apart = [
         guess
         for guess in guesses_among(inferred)
-        if guess.declare == "--separate" and guess not in trace.inferred
+        if guess.declare == "--separate" or "skipped" in guess.facts
+        if guess not in trace.inferred
     ]
     return replace(trace, inferred=(*trace.inferred, *apart))
 

@@ -109,6 +109,8 @@ def weigh(
         *_lines_not_understood(results, trace, named),
     ]
     for guess, scope in _guesses(results, execution):
+        if guess.declare.removeprefix("--check ") in named:
+            continue
         from tracekit.analysis.verdicts.readings import try_alternatives
 
         doubts += try_alternatives(results, scope, guess, execution, judge)

@@ -170,7 +170,7 @@ def _extended_in_time(holdings: Holdings, extensions: Events) -> Finding:
     extension_at = extensions.at[extension]
 
     happens_before = locks.execution.happens_before
-    expired_first = happens_before.precedes(locks.rows[expiry_at], locks.rows[extension_at])
+    expired_first = happens_before.surely_precedes(locks.rows[expiry_at], locks.rows[extension_at])
     expired_at = np.full(len(extensions), -1)
     expired_at[extension[expired_first]] = expiry_at[expired_first]
 

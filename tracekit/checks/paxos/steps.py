@@ -415,7 +415,9 @@ class Paxos(Timeline):
         """
         last = events[-1]
         for event in events:
-            if self.execution.happens_before.precedes(self.rows[last[0]], self.rows[event[0]]):
+            if self.execution.happens_before.surely_precedes(
+                self.rows[last[0]], self.rows[event[0]]
+            ):
                 last = event
         return [*(event for event in events if event is not last), last]
 

@@ -130,7 +130,9 @@ def _is_cast_there(raft: ServerStates, vote: Int64, election: Int64) -> Bool:
 
 def _follows(raft: ServerStates, later: Int64, earlier: Int64) -> Bool:
     """Whether each event is known to follow its counterpart, by messages or by one clock."""
-    follows: Bool = raft.execution.happens_before.precedes(raft.rows[earlier], raft.rows[later])
+    follows: Bool = raft.execution.happens_before.surely_precedes(
+        raft.rows[earlier], raft.rows[later]
+    )
     if len(raft.time_rank):
         follows |= raft.time_rank[earlier] < raft.time_rank[later]
     return follows

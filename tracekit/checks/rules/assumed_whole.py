@@ -116,7 +116,7 @@ class AssumedWhole:
         if elsewhere.any():
             event = at[elsewhere]
             last_line = last[elsewhere]
-            is_later = self.execution.happens_before.precedes(
+            is_later = self.execution.happens_before.surely_precedes(
                 timeline.rows[event], timeline.rows[last_line]
             )
             if len(timeline.time_rank):

@@ -147,7 +147,7 @@ class Past:
         if self.whole or not len(receives):
             return np.full(len(at), self.whole)
         firsts = receives[np.unique(timeline.process[receives], return_index=True)[1]]
-        follows = timeline.execution.happens_before.precedes(
+        follows = timeline.execution.happens_before.surely_precedes(
             timeline.rows[firsts], timeline.rows[at][:, None]
         )
         is_whole: Bool = ~follows.any(axis=1) & ~isin(at, firsts)
@@ -226,7 +226,8 @@ class Past:
         rows = self.timeline.rows
         indexed = self._by_index(second)
         before: Bool = (
-            self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & ~indexed
+            self.timeline.execution.happens_before.surely_precedes(rows[first], rows[second])
+            & ~indexed
         )
         before |= first == second
         if indexed.any():

@@ -112,7 +112,7 @@ class RealTime:
         """
         rows = self.timeline.rows
         process = self.timeline.process
-        precedes = self.timeline.execution.happens_before.precedes
+        precedes = self.timeline.execution.happens_before.surely_precedes
         causal: Bool = precedes(rows[first], rows[second])
         if self._time is None:
             return causal
@@ -161,7 +161,8 @@ class RealTime:
         rows = self.timeline.rows
         gaps = self.reading[second] - self.reading[first]
         gaps = gaps[
-            ~self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & (gaps > 0)
+            ~self.timeline.execution.happens_before.surely_precedes(rows[first], rows[second])
+            & (gaps > 0)
         ]
         if self.assumed and not self.total and len(gaps):
             return {"excused_by_skew_ns": int(gaps.min())}

@@ -78,7 +78,9 @@ def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
         if name != "time_ns" and bool(column.filled[at].all()):
             ordered = at[order_by(column.array[at], at)]
             later, earlier = np.triu_indices(len(ordered), 1)[::-1]
-            if not bool(execution.happens_before.precedes(ordered[later], ordered[earlier]).any()):
+            if not bool(
+                execution.happens_before.surely_precedes(ordered[later], ordered[earlier]).any()
+            ):
                 return [int(r) for r in ordered]
     return [int(r) for r in at[order_by(execution.happens_before.lamport(at), at)]]
 
@@ -89,7 +91,12 @@ def edges(execution: Execution, rows: Sequence[int]) -> tuple[Edge, ...]:
     order = execution.happens_before
     for i, row in enumerate(rows):
         nearest = next(
-            (earlier for earlier in reversed(rows[:i]) if bool(order.precedes(earlier, row))), None
+            (
+                earlier
+                for earlier in reversed(rows[:i])
+                if bool(order.surely_precedes(earlier, row))
+            ),
+            None,
         )
         sends = [send for send in order.senders(row).tolist() if send in rows]
         if nearest is not None and nearest not in sends:

@@ -55,8 +55,8 @@ class Order:
             if absent.all():
                 return absent, absent, absent
             order = self.execution.happens_before
-            before = order.precedes(first, second)
-            related = before | order.precedes(second, first) | (first == second)
+            before = order.surely_precedes(first, second)
+            related = before | order.surely_precedes(second, first) | (first == second)
             kind = self.execution.trace.kind
             has_fault = (kind[first] == Kind.FAULT) | (kind[second] == Kind.FAULT)
             unknown = order.is_unknown(first, second) | (has_fault & ~related)

@@ -190,7 +190,9 @@ def _proven_by_messages(
     completion = operations.completion[actions.operation]
     shown = isin(invoke, rows) | isin(completion, rows)
     earlier, later = np.nonzero(actions.end[shown][:, None] < actions.start[shown])
-    is_causal = execution.happens_before.precedes(completion[shown][earlier], invoke[shown][later])
+    is_causal = execution.happens_before.surely_precedes(
+        completion[shown][earlier], invoke[shown][later]
+    )
     if not is_causal.all():
         return False
     # A counterexample may omit operations that it relies on, so check that its own order suffices.
