@@ -12,7 +12,7 @@ from tracekit.analysis.verdicts.doubts import ONE_CHECK, fork_of
 from tracekit.analysis.verdicts.draft_suspicions import drafts_of
 from tracekit.analysis.whole import analyze
 from tracekit.base.statements import Key, Why, code_of, key_of
-from tracekit.results import CheckResult
+from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import about_subjects
 from tracekit.trace.trace import LABEL, Trace
@@ -57,6 +57,7 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
         return without_labels(trace), []
     result = analyze(trace)
     suspects: dict[str, set[str]] = {}
+    blocks_pass = set()
     for check in result.checks:
         for reason in check.reasons:
             fork = fork_of(reason)
@@ -64,6 +65,8 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
                 question = f"{reason} To resolve this, convert again with --line"
             elif fork and fork.chosen in by_guess:
                 question = by_guess[fork.chosen]
+                if fork.verdict_if_not == Verdict.HOLDS:
+                    blocks_pass.add(question)
             else:
                 continue
             suspects.setdefault(question, set()).add(ONE_CHECK + check.check)
@@ -75,7 +78,8 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
         for question, checks in suspects.items()
     ]
     new = [question for question in questions if question not in trace.run.unsure]
-    run = replace(trace.run, unsure=(*trace.run.unsure, *new))
+    unread = (*trace.run.unread, *(question for question in new if question in blocks_pass))
+    run = replace(trace.run, unsure=(*trace.run.unsure, *new), unread=unread)
     inferred = tuple(one for one in trace.inferred if key_of(one) not in QUESTIONS)
     return without_labels(replace(trace, run=run, inferred=inferred)), questions
 

@@ -34,6 +34,10 @@ def test_a_line_that_names_a_key_prevents_a_pass(line, right):
     assert verdict(f"ann put x 1 / {line} / bob get x 1", *STORE) == right
 
 
+def test_a_name_may_end_like_a_verb():
+    assert verdict("ann put billing 1 / billing is gone / bob get billing 1", *STORE) == UNKNOWN
+
+
 @pytest.mark.parametrize("key", ["7", "a"])
 def test_a_number_or_a_small_word_names_a_key_only_after_a_verb(key):
     log = f"ann put {key} 1 / {{}} / bob get {key} 1"
@@ -134,6 +138,28 @@ def test_an_unread_flag_may_say_that_a_cas_failed():
     assert verdict("a put x 1 / a cas x 5 6 swapped=true", STORE[0], swap) == VIOLATED
 
 
+@pytest.mark.parametrize(("word", "if_seen"), [("QUOTA_EXCEEDED", UNKNOWN), ("timeout", HOLDS)])
+def test_a_column_that_only_reads_select_may_be_the_outcome_of_writes(word, if_seen):
+    rows = f"who,op,v,result / a,put,1,OK / a,put,2,{word} / a,get,{{}},OK"
+    lines = ("* => process={who} value={v} took=0", "op=put => write", "op=get result=OK => read")
+    assert verdict({"run.csv": rows.format(1)}, *lines) == UNKNOWN
+    assert verdict({"run.csv": rows.format(2)}, *lines) == if_seen
+
+
+def test_a_value_may_have_leaked_from_another_tenant():
+    log = "a put x 0 tenant=red / a put x 1 tenant=blue / b get x 1 tenant=red"
+    assert verdict(log, *STORE) == UNKNOWN
+    assert verdict("a put x 1 shard=1 / a put y 2 shard=2 / b get x 1 shard=1", *STORE) == HOLDS
+
+
+def test_two_threads_of_one_process_may_hold_a_lock():
+    steps = ("acquired db thread=t1", "acquired db thread=t2", "released db thread=t1")
+    log = " / ".join(f"w1 {step}" for step in (*steps, "released db thread=t2"))
+    log += " / w2 acquired db thread=t1 / w2 released db thread=t1"
+    assert verdict(log, *LOCK) == UNKNOWN
+    assert verdict(log.replace("t2", "t1"), *LOCK) == HOLDS
+
+
 def test_an_unread_result_may_be_what_a_read_returned():
     assert verdict("a put x 1 / a put x 2 / b get x 2 result=1", *STORE) == UNKNOWN
     assert verdict("a put x 1 / a put x 2 / b get x 2 result=2", *STORE) == HOLDS
@@ -188,6 +214,7 @@ def test_undescribed_calls_neither_accuse_nor_hide_a_bug_on_another_key(seed):
     (STALE.format("cy del x"), 1),
     ("ann put x 1 / bob get x 1 / bob get x: gone", 3),
     ("ann put x 1 / ann put x 2 status=error / bob get x 1", 3),
+    ("ann put x 1 / ann put x 2 status=denied / bob get x 2", 3),
 ])  # fmt: skip
 def test_a_converted_log_keeps_the_doubts_that_decide(log, code, tmp_path):
     (tmp_path / "app.log").write_text(log.replace(" / ", "\n") + "\n")

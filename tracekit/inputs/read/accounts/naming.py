@@ -72,15 +72,18 @@ def naming(texts: pa.Array, names: Collection[str], role: str) -> Bool:
     return np.bincount(find_names(texts, names, role)[0], minlength=len(texts)) > 0
 
 
-def find_names(texts: pa.Array, names: Collection[str], role: str) -> tuple[Int64, pa.Array]:
+def find_names(
+    texts: pa.Array, names: Collection[str], role: str, *, are_sure: bool = False
+) -> tuple[Int64, pa.Array]:
     """Returns a position and a name for each time that a text has one as a value. O(bytes).
 
     role: of ``words.toml``. A number or a small word could be anything, so it counts only after one
         of its labels.
+    are_sure: see `is_telling`.
     """
     if not len(texts) or not names:
         return np.zeros(0, np.int64), pa.array([], pa.string())
-    telling = list(filter(is_telling, names))
+    telling = [name for name in names if is_telling(name, is_sure=are_sure)]
     candidates = np.flatnonzero(_may_name(texts, telling, role))
     texts = texts.take(candidates)
     wanted = pa.array([*telling, *(_LABELLED + name for name in names)], pa.string())
@@ -99,9 +102,13 @@ def find_names(texts: pa.Array, names: Collection[str], role: str) -> tuple[Int6
     return np.concatenate(rows), pa.concat_arrays(found)
 
 
-def is_telling(name: str) -> bool:
-    """Whether a name is neither a number nor a small word."""
-    return bool(re.search(r"[^\W\d]", name)) and not _FILLER.fullmatch(name)
+def is_telling(name: str, *, is_sure: bool = False) -> bool:
+    """Whether a name is neither a number nor a small word.
+
+    is_sure: whether the user has marked it as a name, so that ``billing`` is not a misread verb.
+    """
+    is_small = name in word_list("fillers") if is_sure else _FILLER.fullmatch(name)
+    return bool(re.search(r"[^\W\d]", name)) and not is_small
 
 
 def any_word(words: str) -> str:

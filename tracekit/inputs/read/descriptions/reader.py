@@ -29,8 +29,10 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 )
 from tracekit.inputs.read.descriptions.doubts.statuses import offer_statuses
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
-from tracekit.inputs.read.descriptions.doubts.unnamed_clients import doubt_one_client
-from tracekit.inputs.read.descriptions.doubts.unread_fields import UnreadFields
+from tracekit.inputs.read.descriptions.doubts.unread.clients import doubt_one_client
+from tracekit.inputs.read.descriptions.doubts.unread.fields import UnreadFields
+from tracekit.inputs.read.descriptions.doubts.unread.results import doubt_results
+from tracekit.inputs.read.descriptions.doubts.unread.scopes import doubt_scopes
 from tracekit.inputs.read.descriptions.doubts.unselected_rows import (
     add_new_kinds,
     add_unselected,
@@ -179,14 +181,17 @@ class _MatchedLog:
             read_run = partial(_read_one, reread, number)
             new_guesses = partial(Guesses, self.mapping, read_run, log.scope)
             build = partial(_rebuild, trace, self.path, self.translator, new_guesses)
-            unread = UnreadFields(log, self.description, self.matches, own, build)
+            unread = UnreadFields(
+                log, self.description, self.matches, own, build, has_siblings=has_siblings
+            )
             inferred = (
                 *trace.inferred,
                 *tests.guesses,
                 *late_lines.doubt(own, build),
                 *self.empty_cells.doubt(own, build),
-                *unread.doubt(has_siblings=has_siblings),
-                *doubt_one_client(unread, self.mapping, has_siblings=has_siblings),
+                *doubt_results(unread),
+                *doubt_scopes(unread),
+                *doubt_one_client(unread, self.mapping),
             )
             marked = tests.mark(replace(trace, inferred=inferred), number, own)
             finished.append(self._with_unmatched(marked, number, own))

@@ -71,9 +71,10 @@ def _find_calls(log: Unmatched, column: str, names: set[str]) -> tuple[Int64, pa
         rows = np.flatnonzero(log.signs.get(NAMED[column], ()))
         return rows, pa.array([""] * len(rows), pa.string())
     texts = pc.replace_substring(log.texts, "=", " = ")  # `x=1` names x.
-    if not all(map(is_telling, names)):  # In `del 7` and `del a`, the verb serves as a label.
+    if not all(is_telling(name, is_sure=True) for name in names):
+        # In `del 7` and `del a`, the verb serves as a label.
         texts = pc.replace_substring_regex(texts, _AFTER_VERB, r"\0 key \1")
-    return find_names(texts, names, column)
+    return find_names(texts, names, column, are_sure=True)
 
 
 def _are_of_replicas(texts: pa.Array, source: str, run: Trace) -> Bool:

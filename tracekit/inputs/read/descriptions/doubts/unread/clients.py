@@ -20,8 +20,9 @@ from tracekit.base.words import clean
 from tracekit.english.labels import CLIENT
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import sample
-from tracekit.inputs.read.descriptions.doubts.unread_fields import (
+from tracekit.inputs.read.descriptions.doubts.unread.fields import (
     UnreadFields,
+    guess_needless,
     is_name,
     is_named,
     with_column,
@@ -29,8 +30,9 @@ from tracekit.inputs.read.descriptions.doubts.unread_fields import (
 from tracekit.inputs.read.descriptions.events import INSTANT, WHOLE
 from tracekit.inputs.read.descriptions.linking.single_process import MAX_TRIED
 from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import spell_process
-from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 
@@ -42,15 +44,15 @@ def may_name_clients(column: str, cells: Sequence[object]) -> bool:
     return bool(CLIENT.search(column)) or all(map(is_name, names))
 
 
-def doubt_one_client(
-    unread: UnreadFields, mapping: MappingFile, *, has_siblings: bool
-) -> Iterator[Guess]:
-    """Yields a guess if no template gives the process, and several may have written a file."""
+def doubt_one_client(unread: UnreadFields, mapping: MappingFile) -> Iterator[Guess]:
+    """Yields a guess if several processes or threads may have been taken for one."""
     description = unread.description
-    has_process = any("process" in description.fields_of(*event) for event in description.events)
+    if any("process" in description.fields_of(*event) for event in description.events):
+        yield from _doubt_one_thread(unread)
+        return
     has_calls = "f" in unread.events.columns
     # With a file for each server, an unread name is more likely a peer's.
-    if mapping.drafted or has_process or (has_siblings and not has_calls):
+    if mapping.drafted or (unread.has_siblings and not has_calls):
         return
     if others := [*_read_as_processes(unread), *_read_as_threads(unread)]:
         declare = "add --line '* => process=NAME'"
@@ -79,17 +81,42 @@ def _read_as_processes(unread: UnreadFields) -> Iterator[Alternative]:
             )
 
 
-def _read_as_threads(unread: UnreadFields) -> Iterator[Alternative]:
+def _doubt_one_thread(unread: UnreadFields) -> Iterator[Guess]:
+    """Threads of one process may overlap in their calls, and may both hold a lock."""
     events = unread.events
+    has_locks = "lock.grant" in events.column("name").labels and "lock.holder" not in events.columns
+    for name in (name for name in unread.names if is_named(name, "thread") and name != "pid"):
+        if not has_locks and not _find_untimed(events).any():
+            return
+        threads = unread.look_up(name, events.rows)
+        both = Values.joined([events.columns["process"].texts(), "/", threads.texts()])
+        if threads.present.all() and len(both.labels) > len(events.columns["process"].labels):
+            other = Alternative(
+                "each thread acts by itself",
+                "a process has several",
+                clean(f"add /{{{name}}} to the process, as in process={{process}}/{{{name}}}"),
+                partial(unread.build, with_column(events, "process", both)),
+                reverses=(PASS, VIOLATION) if has_locks else (VIOLATION,),
+                fields=("f", "lock.name"),
+            )
+            yield guess_needless(name, [other])
+
+
+def _find_untimed(events: Events) -> Bool:
+    """Returns the whole calls that are taken to start when the previous one of their process ends."""
     is_timed = events.column("start").present | events.column("duration").present
     whole = events.column(WHOLE)
-    may_overlap = whole.present & ~whole.among((INSTANT,)) & ~is_timed
+    return whole.present & ~whole.among((INSTANT,)) & ~is_timed
+
+
+def _read_as_threads(unread: UnreadFields) -> Iterator[Alternative]:
+    may_overlap = _find_untimed(unread.events)
     if may_overlap.sum() > 1 and not unread.description.has_transactions:
         yield Alternative(
             "threads share the file",
             "no template names a process or a duration",
             "mark {process} or {took} in the templates",
-            partial(_build_apart, unread, may_overlap) if len(whole) <= MAX_TRIED else None,
+            partial(_build_apart, unread, may_overlap) if len(may_overlap) <= MAX_TRIED else None,
             reverses=(VIOLATION,),
             fields=("f",),
         )
