@@ -85,6 +85,7 @@ _NO_RESPONSE = re.compile(
     rf"{TIMEOUT}|deadline|indeterm|ambiguous|^unknown$|\b(?:eof|e?conn ?reset|broken pipe|504)\b"
     r"|connection (?:\w+ )?(?:reset|closed|lost)|lost connection"
 )
+_REFUSAL = re.compile(r"(?i)reject|refus|denied|conflict|mismatch|wrong.?leader")
 _NEVER_BEGUN = re.compile(r"\b(?:connect|dial|pool|lock wait|lock timeout)\b")
 _NEGATIONS = {"no", "not", "non", "cannot", "wrong", "bad", "invalid", "maybe", "retry", "already"}
 _NOTHING = re.compile(r"(?i)[<(]?(?:nil|null|none|undefined|)[>)]?")
@@ -125,6 +126,11 @@ def may_have_taken_effect(error: str) -> bool:
     """Whether an error means that the response was lost, and not that the call was turned down."""
     words = " ".join(split_words(error))
     return bool(_NO_RESPONSE.search(words)) and not _NEVER_BEGUN.search(words)
+
+
+def is_refusal(error: str) -> bool:
+    """Whether an error suggests that a call was turned down, and so had no effect."""
+    return bool(_REFUSAL.search(error)) and not may_have_taken_effect(error)
 
 
 def reports_error(word: str, *, is_flag: bool) -> bool:

@@ -1,7 +1,7 @@
 """Turns a column of labeled outcomes, such as ``fail?:false``, into the kinds of responses."""
 
 from tracekit.base.arrays import Bool
-from tracekit.english.outcomes import MISSING_KEY, Meaning, split_label
+from tracekit.english.outcomes import MISSING_KEY, Meaning, is_refusal, split_label
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
 
@@ -19,6 +19,10 @@ def fit_to_calls(labels: Values, f: Values, has_value: Bool) -> Values:
     is_negative = has_meaning(labels, Meaning.PRESUMED_FAIL)
     if not is_negative.any():
         return labels
+    refusals = [label for label in labels.labels if is_refusal(split_label(label)[1])]
+    is_unserved = is_negative & is_read & labels.among(refusals)
+    labels = with_meaning(labels, is_unserved, Meaning.INFO)
+    is_negative = is_negative & ~is_unserved
     missing = [label for label in labels.labels if MISSING_KEY.search(split_label(label)[1])]
     lacks_key = is_negative & labels.among(missing)
     labels = with_meaning(labels, is_negative & is_read, Meaning.PRESUMED_NIL)

@@ -40,7 +40,7 @@ def overwrite(first, second, seen):
     ("<nil>", "moved to n2", UNKNOWN, HOLDS),
     ("201", "204", VIOLATED, HOLDS),
     ("200", "503", HOLDS, HOLDS),
-    ("OK", "ErrWrongLeader", HOLDS, HOLDS),
+    ("OK", "ErrWrongLeader", HOLDS, UNKNOWN),
     ("OK", "fail", HOLDS, VIOLATED),
 ])  # fmt: skip
 def test_the_outcome_of_a_write(first, second, if_unseen, if_seen):

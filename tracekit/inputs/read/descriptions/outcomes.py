@@ -19,6 +19,7 @@ from tracekit.english.outcomes import (
     NOT_SERVED,
     Meaning,
     find_meaning,
+    is_refusal,
     is_success_of_call,
     sounds_like_failure,
     split_label,
@@ -83,6 +84,8 @@ def _label(stated: Mapping[str, Meaning], word: str, *, is_error: bool, states_n
         meaning = Meaning.INFO if meaning is Meaning.PRESUMED_OK else meaning
         meaning = AS_ERROR.get(word.lower(), meaning)
     if states_nil and meaning is Meaning.INFO and not NOT_SERVED.search(word):
+        meaning = Meaning.PRESUMED_FAIL
+    if meaning is Meaning.INFO and is_refusal(word):
         meaning = Meaning.PRESUMED_FAIL
     return (_find_stated(stated, word) or meaning).label(_as_pattern(word))
 
