@@ -68,4 +68,5 @@ def test_serial_dates_do_not_pass_as_seconds(last, stated, guessed):
 def test_dates_with_a_named_month_compare_with_iso_dates():
     Path("a.log").write_text("[2024-10-07 21:48:00] put 1\n[07/Oct/2024 21:48:05] 404\n")
     lines = {"[{time...}] put {value}": "write", "[{time...}] 404": "read value=nil"}
+    lines["*"] = "process=ann"
     assert tracekit.analyze("a.log", lines=lines).exit_code == 1

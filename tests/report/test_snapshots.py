@@ -212,7 +212,7 @@ def test_no_snapshot_holds_beside_a_skipped_row() -> None:
 
 def test_snapshots_that_disagree_without_a_total_do_not_hold() -> None:
     result = analyze_rows(log_results(1, 10, None) + log_results(2, 15, None))
-    assert [one.verdict for one in list_snapshots(result).listed] == ["unknown", "violated"]
+    assert [one.verdict for one in list_snapshots(result).listed] == ["unknown", "unknown"]
 
 
 def test_snapshots_with_one_id_have_their_own_verdicts() -> None:

@@ -204,6 +204,8 @@ def _share_within_calls(values: Values, execution: Execution) -> Values:
 def _recurs(groups: Values, trace: Trace) -> bool:
     """Whether a column is neither an id of each event or call, nor a property of each process."""
     rows = groups.present & ~trace.is_kind(Kind.OK, Kind.FAIL, Kind.INFO)
+    if (calls := rows & trace.is_kind(Kind.INVOKE)).any():  # Servers may repeat a call's id.
+        rows = calls
     if 2 * len(unique(groups.codes[rows])) > np.count_nonzero(rows):
         return False
     pairs = combine_codes(trace.process[rows], groups.codes[rows])

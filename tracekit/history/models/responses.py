@@ -69,7 +69,7 @@ def are_old_values(operations: Operations, writes: Bool, given: Int64, returned:
     """
     has_result = writes & (returned != ABSENT)
     other = has_result & (returned != given)
-    if 2 * other.sum() < max(has_result.sum(), 1) or np.ptp(returned[writes]) == 0:
+    if 2 * other.sum() < max(int(has_result.sum()), 1) or np.ptp(returned[writes]) == 0:
         return False
     pairs = combine_codes(np.tile(operations.keys[0], 2), np.concatenate([given, returned]))
     written, result = np.split(factorize(pairs)[1], 2)

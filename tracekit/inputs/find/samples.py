@@ -19,7 +19,7 @@ GROUPS = {
     "Snapshots": ("chandy-lamport", "lai-yang", "snapshot"),
     "Clocks": ("lamport", "vector", "hybrid", "clock"),
     "Messages and broadcast": ("channel", "timing", "broadcast", "causal-broadcast"),
-    "Partitioned logs and watches": ("partition", "watch"),
+    "Partitioned logs and watches": ("partition", "watch", "revision"),
     "Distributed hash tables": ("dht",),
     "Spans": ("spans",),
 }

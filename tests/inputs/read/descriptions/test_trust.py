@@ -81,10 +81,10 @@ def test_a_near_match_does_not_hide_a_certain_violation():
 
 
 def test_a_pass_shows_how_lines_were_understood_and_which_are_similar():
-    code, output = analyze("n1 leads term 1 / n2 now leads in term 1 / listening", LEADER)
+    code, output = analyze("n1 leads term 1 / n2 now leads in round 1 / listening", LEADER)
     assert code == HOLDS
     assert (
-        f"1 × {LEADER} run.log:1 process=n1 term=1 not matched: run.log:2 n2 now leads in term 1"
+        f"1 × {LEADER} run.log:1 process=n1 term=1 not matched: run.log:2 n2 now leads in round 1"
         in output
     )
     assert "listening" not in output

@@ -97,6 +97,16 @@ def test_a_line_with_the_clock_in_the_same_place_prevents_a_pass(stamp):
     assert verdict(f"{log} / the pool now has 4 threads", *lines) == HOLDS
 
 
+@pytest.mark.parametrize(("served", "right"), [
+    ("POST /x / POST /x", VIOLATED),
+    ("got set x=1 / got set x=2", VIOLATED),
+    ("got set x=1 / got set x=2 / got set x=1", UNKNOWN),
+])  # fmt: skip
+def test_a_server_that_only_repeats_each_write_explains_no_stale_read(served, right):
+    logs = {"app.log": "ann put x 1 / ann put x 2 / bob get x 1", "web.log": served}
+    assert verdict(logs, *STORE) == right
+
+
 def test_one_log_may_name_the_keys_of_another(tmp_path):
     (tmp_path / "app.log").write_text("ann put x 1\nbob get x nil\n")
     (tmp_path / "janitor.log").write_text("removed x\n")

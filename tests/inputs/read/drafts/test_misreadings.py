@@ -13,7 +13,6 @@ from tracekit.inputs.read.drafts.infer import draft
 from tracekit.inputs.read.records.finding import read_arrow_records
 from tracekit.inputs.read.records.roles import find_kind, list_variants
 from tracekit.inputs.settings import Settings
-from tracekit.report.next_steps import next_steps
 
 Row = dict[str, Any]
 
@@ -165,8 +164,7 @@ def test_a_write_that_returns_the_old_value_is_no_logging_bug() -> None:
         "thread,op,key,value,result,start,end / a,put,x,1,null,1,4 / b,put,x,2,1,2,3"
         " / c,get,x,,2,5,6"
     )
-    [step] = next_steps([result["consistency.linearizable"]])
-    assert "the old value" in step
+    assert result["consistency.linearizable"].verdict == "holds"
 
 
 @pytest.mark.parametrize(("value", "is_doubted"), [(2, True), (3, False)])

@@ -172,7 +172,7 @@ def _are_values(results: Values, is_number: Bool, is_value: Bool) -> bool:
     is_success = matching(results.distinct, r"^(?:0|20\d)$")
     successes = int(concat(is_success, False)[results.codes].sum())
     are_values = is_value[is_number & ~is_success]
-    is_rare = successes <= max(1, results.present.sum() // 3)
+    is_rare = successes <= max(1, int(results.present.sum()) // 3)
     return bool(is_rare and 2 * are_values.sum() > len(are_values))
 
 

@@ -29,10 +29,6 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 )
 from tracekit.inputs.read.descriptions.doubts.statuses import offer_statuses
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
-from tracekit.inputs.read.descriptions.doubts.unread.clients import doubt_one_client
-from tracekit.inputs.read.descriptions.doubts.unread.fields import UnreadFields
-from tracekit.inputs.read.descriptions.doubts.unread.results import doubt_results
-from tracekit.inputs.read.descriptions.doubts.unread.scopes import doubt_scopes
 from tracekit.inputs.read.descriptions.doubts.unselected_rows import (
     add_new_kinds,
     add_unselected,
@@ -50,6 +46,10 @@ from tracekit.inputs.read.descriptions.runs.logged_tests import LoggedTests
 from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.times import find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
+from tracekit.inputs.read.descriptions.unread.clients import doubt_one_client
+from tracekit.inputs.read.descriptions.unread.fields import UnreadFields
+from tracekit.inputs.read.descriptions.unread.results import doubt_results
+from tracekit.inputs.read.descriptions.unread.scopes import doubt_scopes
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER
 from tracekit.inputs.read.language.mapping import MappingFile

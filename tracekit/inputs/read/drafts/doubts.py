@@ -27,7 +27,7 @@ from tracekit.english.lists import WORDS
 from tracekit.history.models.objects import COUNTING
 from tracekit.inputs.parse.times.dates import UNITS
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.doubts.unread.clients import may_name_clients
+from tracekit.inputs.read.descriptions.unread.clients import may_name_clients
 from tracekit.inputs.read.drafts.guesses import (
     CALLS,
     TIMELESS,

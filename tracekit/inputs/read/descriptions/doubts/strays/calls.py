@@ -21,7 +21,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 lazy import pandas as pd
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Key, worded
 from tracekit.english.lists import WORDS
@@ -118,46 +118,54 @@ def _without_influenced(run: Trace, strays: Sequence[StrayCalls]) -> Trace:
 
 def _find_results(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Bool:
     """Returns the responses that may have seen the effect of a stray."""
-    caller = combine_codes(run.process, _strings(run, "op").codes + 1)
-    calls = pd.DataFrame({"name": _texts(run, "key"), "f": _texts(run, "f"), "end": times})
-    calls["start"] = calls.groupby(caller).end.shift(fill_value=-NEVER)
-    calls["f"] = calls.f.where(calls.f != "").groupby(caller).ffill()
-    calls["name"] = calls.name.where(calls.name != "").groupby(caller).ffill().fillna("")
-    is_read = calls.f.isin(READS)
-    calls["value"] = pd.Series(_texts(run, "value")).replace("", NIL).str.strip('"')
-    # A write's line need not show its value in the words of the read.
-    is_written = calls.value.isin([NIL, *calls.value[~is_read].unique()])
-    calls["value"] = calls.value.where(is_written, UNWRITTEN)
+    calls = _list_calls(run, times)
     known = calls.value.unique()
-    calls = calls[run.is_kind(Kind.OK, Kind.FAIL) & calls.f.notna()]
+    calls = calls[calls.kind != Kind.INVOKE]
     longest = (calls.end - calls.start)[calls.start > -NEVER].to_numpy().max(initial=0)
-    is_write = (calls.f == "write") & run.is_kind(Kind.OK)[calls.index]
-
-    # A write that ended before a call began hides whatever had ended before that write.
-    writes = calls[is_write].rename(columns={"end": "at", "start": "until"})
-    results = calls[~is_write].copy()
-    results["since"] = _find_latest(writes, results.assign(at=results.start - 1), ["name"])
-    results["at"] = results.end
-
     updates = pd.concat(
-        [_describe_updates(_locate(run, times, some), some, known, longest) for some in strays]
+        [_list_updates(_locate(run, times, some), some, known, longest) for some in strays]
     )
     if "key" not in run:  # A transaction has its keys inside its value.
         updates["name"] = ""
-    is_register = calls.f.isin([*READS, "write", "delete", "cas"]).all()
-    is_plain = is_read[results.index] & is_register
-    of_any = updates[updates.value == ANY_VALUE]
-    reach = np.maximum(
+    if _repeat_writes(updates, calls[calls.f == "write"]):
+        updates.loc[updates.may_repeat, "value"] = UNWRITTEN
+
+    # A write that ended before a call began hides whatever had ended before that write.
+    is_write = (calls.f == "write") & (calls.kind == Kind.OK)
+    writes = calls[is_write].rename(columns={"end": "at", "start": "until"})
+    results = calls[~is_write & (calls.kind != Kind.INFO)]
+    since = _find_latest(writes, results.assign(at=results.start - 1), ["name"])
+
+    # Only what a register returns shows which update it has seen.
+    results = results.assign(at=results.end)
+    is_plain = results.f.isin(READS) & calls.f.isin([*READS, "write", "delete", "cas"]).all()
+    with_value = np.maximum(
         _find_latest(updates, results, ["name", "value"]),
-        _find_latest(of_any, results, ["name"]),
+        _find_latest(updates[updates.value == ANY_VALUE], results, ["name"]),
     )
-    reach = np.where(is_plain, reach, _find_latest(updates, results, ["name"]))
+    until = np.where(is_plain, with_value, _find_latest(updates, results, ["name"]))
     is_influenced = np.zeros(len(run), np.bool_)
-    is_influenced[results.index] = (reach > -NEVER) & (reach >= results.since)
+    is_influenced[results.index] = (until > -NEVER) & (until >= since)
     return is_influenced
 
 
-def _describe_updates(
+def _list_calls(run: Trace, times: Int64) -> pd.DataFrame:
+    """Returns the invocations and responses, by row. Each starts at the previous one of its caller."""
+    names = {"name": "key", "f": "f", "value": "value", "op": "op"}
+    calls = pd.DataFrame({name: _texts(run, column) for name, column in names.items()})
+    calls = calls.assign(process=run.process, kind=run.kind, end=times)
+    calls = calls[run.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)]
+    caller = [calls.process, calls.op]
+    calls["start"] = calls.end.groupby(caller).shift(fill_value=-NEVER)
+    for name in ("f", "name"):  # A response may leave these to its invocation.
+        calls[name] = calls[name].where(calls[name] != "").groupby(caller).ffill().fillna("")
+
+    values = calls.value.replace("", NIL).str.strip('"')
+    is_written = values.isin([NIL, *values[~calls.f.isin(READS)].unique()])
+    return calls.assign(value=values.where(is_written, UNWRITTEN))
+
+
+def _list_updates(
     updates: pd.DataFrame, strays: StrayCalls, known: Collection[str], longest: int
 ) -> pd.DataFrame:
     """Returns each value that a stray may have written, with the bounds of that call.
@@ -169,16 +177,27 @@ def _describe_updates(
     updates["at"] -= longest
     may_be_open = matching(strays.texts, f"(?i){TROUBLE_WORDS}")
     updates.loc[may_be_open, ["at", "until"]] = -NEVER, NEVER
-
     writes = strays.have(f"{WORDS['calls']['write']} writing")
-    deletes = strays.have(WORDS["calls"]["delete"]) & ~writes
+    updates = updates.assign(
+        source=strays.source, line=strays.numbers, may_repeat=writes & ~may_be_open
+    )
+
     words = pc.split_pattern_regex(strays.texts, r"""[\s,;=:()\[\]{}<>"'|]+""")
     values = pd.Series(words.to_pylist())[writes].explode()
     values = values[values.isin(known)]
+    stated = updates.loc[values.index].assign(value=values.to_numpy())
+    # A write's line need not show its value in the words of the read.
+    deletes = strays.have(WORDS["calls"]["delete"]) & ~writes
     is_stated = updates.index.isin(values.index)
     unstated = np.select([deletes, is_stated], [NIL, UNWRITTEN], ANY_VALUE)
-    stated = updates.loc[values.index].assign(value=values.to_numpy())
     return pd.concat([stated, updates.assign(value=unstated)])
+
+
+def _repeat_writes(updates: pd.DataFrame, writes: pd.DataFrame) -> bool:
+    """Whether each recorded write has equally many lines among the strays, as in an access log."""
+    lines = updates[updates.may_repeat].drop_duplicates(["source", "line", "name"])
+    shares = (lines.name.value_counts() / writes.name.value_counts()).unique()
+    return len(writes) > 1 and len(shares) == 1 and float(shares[0]).is_integer()
 
 
 def _with_new_locks(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Trace:
@@ -225,7 +244,7 @@ def _find_latest(table: pd.DataFrame, queries: pd.DataFrame, by: list[str]) -> I
     table["until"] = table.groupby(by).until.cummax().astype("Int64")
     ordered = queries[[*by, "at"]].astype(dict.fromkeys(by, str)).sort_values("at")
     latest = pd.merge_asof(ordered, table, on="at", by=by).until.set_axis(ordered.index)
-    return latest.reindex(queries.index).to_numpy(np.int64, na_value=-NEVER)
+    return np.asarray(latest.reindex(queries.index).fillna(-NEVER), np.int64)
 
 
 def _strings(run: Trace, name: str) -> Values:
@@ -233,4 +252,4 @@ def _strings(run: Trace, name: str) -> Values:
 
 
 def _texts(run: Trace, name: str) -> np.ndarray:
-    return _strings(run, name).texts().fill_null("").to_numpy(zero_copy_only=False)
+    return np.asarray(_strings(run, name).texts().fill_null("").to_numpy(zero_copy_only=False))

@@ -12,6 +12,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
+from tracekit.base.locations import parse_place
 from tracekit.base.words import shorten
 from tracekit.english.headers import shorten_line
 from tracekit.english.lists import WORDS
@@ -47,7 +48,7 @@ def settle_strays(run: Trace) -> Trace:
             accounts.append(account)
             continue
         # The places say in which folder the log is, if several have its name.
-        source = next((shape.place.rpartition(":")[0] for shape in account.shapes), account.source)
+        source = next((parse_place(shape.place)[0] for shape in account.shapes), account.source)
         signs = dict(log.signs)
         for column, field in NAMED.items():
             rows, named = _find_calls(log, column, names[column])

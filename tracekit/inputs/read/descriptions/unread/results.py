@@ -22,15 +22,15 @@ from tracekit.english.outcomes import (
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import has_meaning
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.doubts.unread.fields import (
+from tracekit.inputs.read.descriptions.events import select
+from tracekit.inputs.read.descriptions.matching.lines import Matches
+from tracekit.inputs.read.descriptions.unread.fields import (
     UnreadFields,
     guess_needless,
     guess_unread,
     is_named,
     with_column,
 )
-from tracekit.inputs.read.descriptions.events import select
-from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.language.description import RESPONSES, stands_for_outcome
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess

@@ -11,7 +11,9 @@ from tracekit.base.words import clean
 from tracekit.english.labels import GROUP_NAMES, NOT_GROUP_NAMES
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.doubts.unread.fields import (
+from tracekit.inputs.read.descriptions.events import select
+from tracekit.inputs.read.descriptions.log import deduplicate
+from tracekit.inputs.read.descriptions.unread.fields import (
     FIRST_EVENTS,
     UnreadFields,
     guess_needless,
@@ -19,8 +21,6 @@ from tracekit.inputs.read.descriptions.doubts.unread.fields import (
     is_named,
     with_column,
 )
-from tracekit.inputs.read.descriptions.events import select
-from tracekit.inputs.read.descriptions.log import deduplicate
 from tracekit.inputs.read.language.description import INSTANCES, RESPONSES, stands_for_outcome
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess

@@ -20,20 +20,22 @@ from tracekit.base.words import clean
 from tracekit.english.labels import CLIENT
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import sample
-from tracekit.inputs.read.descriptions.doubts.unread.fields import (
+from tracekit.inputs.read.descriptions.events import INSTANT, WHOLE
+from tracekit.inputs.read.descriptions.unread.fields import (
     UnreadFields,
     guess_needless,
     is_name,
     is_named,
     with_column,
 )
-from tracekit.inputs.read.descriptions.events import INSTANT, WHOLE
-from tracekit.inputs.read.descriptions.linking.single_process import MAX_TRIED
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import spell_process
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
+
+MAX_TRIED = 1000
+"""Up to this many calls can each be tried with a process of their own."""
 
 
 def may_name_clients(column: str, cells: Sequence[object]) -> bool:
