@@ -29,9 +29,16 @@ LOST = "ann put x 1 / {} / bob get x nil"
     ("n1 applied x=1", HOLDS),
     ("n1 applied x=1 from ann", HOLDS),
     ("replica-2 stored x", HOLDS),
+    ("replica-2 forwarding x to n3", HOLDS),
+    ("replica-2 applied delete x", UNKNOWN),
 ])  # fmt: skip
 def test_a_line_that_names_a_key_prevents_a_pass(line, right):
     assert verdict(f"ann put x 1 / {line} / bob get x 1", *STORE) == right
+
+
+def test_a_replica_may_apply_a_delete_that_is_described():
+    log = "ann put x 1 / bob get x 1 / ann put x nil / n1 applied delete x"
+    assert verdict(log, *STORE) == HOLDS
 
 
 def test_a_name_may_end_like_a_verb():

@@ -29,7 +29,7 @@ from tracekit.trace.trace import Trace
 
 _VERBS = " ".join([*WORDS["calls"].values(), *WORDS["verbs"]["lock"].values()]).split()
 _AFTER_VERB = rf"(?i)\b(?:{'|'.join(verb for verb in _VERBS if verb[1:])}) +(\w+)\b"
-_STORES = any_word(WORDS["servers"]["stores"])
+_STORES = any_word(rf"{WORDS['servers']['stores']} send\w* sent forward\w* receiv\w+")
 _SERVER = any_word(rf"{WORDS['lists']['server_files']} [nrs]\d+")
 
 
@@ -79,13 +79,20 @@ def _find_calls(log: Unmatched, column: str, names: set[str]) -> tuple[Int64, pa
 
 
 def _are_of_replicas(texts: pa.Array, source: str, run: Trace) -> Bool:
-    """Returns which lines say that a server applies a write. A client's line never does."""
+    """Returns which lines say that a server applies a write, or passes it on. A client's line never does."""
     subjects = pc.replace_substring_regex(texts, f"(?s)(?:{REPLICATION}|{_STORES}).*", "")
     is_of_server = matching(subjects, _SERVER) | matching(pa.array([source]), _SERVER)
     applies = matching(texts, REPLICATION) | (matching(texts, _STORES) & is_of_server)
+    if not _has_deletes(run):  # Then the server's line is all that shows one.
+        applies &= ~matching(texts, any_word(WORDS["calls"]["delete"]))
     callers = unique(run.process[run.is_kind(Kind.INVOKE, Kind.OK)])
     applies[find_names(subjects, [run.processes[code] for code in callers], "client")[0]] = False
     return applies
+
+
+def _has_deletes(run: Trace) -> bool:
+    f, value = (Values.of_column(run.get(name), len(run)) for name in ("f", "value"))
+    return bool((f.among(("delete",)) | (f.among(("write",)) & value.among(("null",)))).any())
 
 
 def _list_shapes(source: str, log: Unmatched, signs: Mapping[str, Bool]) -> list[Shape]:
