@@ -262,8 +262,9 @@ LOCKS = ("{process} acquired lock {lock} => grant", "{process} released lock {lo
     "w3 acquired a connection",
     "waiting for lock db",
 ])  # fmt: skip
-def test_chatter_does_not_block_a_pass(chatter):
-    assert verdict(f"{HEALTHY} / {chatter}", *LOCKS) == HOLDS
+def test_chatter_does_not_block_a_pass_unless_it_names_a_lock_of_the_run(chatter):
+    assert verdict(f"{HEALTHY} / {chatter.replace('db', 'cache')}", *LOCKS) == HOLDS
+    assert verdict(f"{HEALTHY} / {chatter}", *LOCKS) == (UNKNOWN if "db" in chatter else HOLDS)
 
 
 def test_sharing_punctuation_with_a_template_means_nothing():

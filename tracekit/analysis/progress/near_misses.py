@@ -12,6 +12,7 @@ from tracekit.base.locations import parse_place
 from tracekit.checks.rules.work import OPEN, Work
 from tracekit.inputs.read.descriptions.matching.templates import fixed_words, stem_of
 from tracekit.inputs.read.language.line import Clause, parse_line
+from tracekit.trace.origins.subjects import NEEDLESS_FOR
 from tracekit.trace.provenance.accounts import Account, Shape
 
 EXCUSES = {"crash", "restart", "disconnect", "reconnect", "stopping", "fatal", "new-run", "header"}
@@ -20,6 +21,8 @@ EXCUSES = {"crash", "restart", "disconnect", "reconnect", "stopping", "fatal", "
 
 def may_end_wait(shape: Shape, account: Account, overdue: Overdue, logs: Logs) -> bool:
     """Whether the unread lines of a shape could close the open work, or excuse it."""
+    if shape.is_stray and NEEDLESS_FOR.keys() >= {*shape.fields}:
+        return False  # No template gives such events, so no work waits for one.
     name, line = parse_place(shape.place)
     if name not in logs.texts or line is None:
         return True

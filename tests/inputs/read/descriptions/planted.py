@@ -236,7 +236,7 @@ CASES = {
     ),
     "one client": (
         "put k 1 / put k 2 / get k 2",
-        ["put {key} {value} => write", "get {key} {value} => read"],
+        ["put {key} {value} => write", "get {key} {value} => read", "* => process=ann"],
         ("get k 2", "get k 1"),
     ),
     "durations": (
@@ -303,7 +303,7 @@ CASES = {
     ),
     "queue": (
         "in 1 / in 2 / out 1",
-        ["in {value} => enqueue", "out {value} => dequeue"],
+        ["in {value} => enqueue", "out {value} => dequeue", "* => process=ann"],
         ("out 1", "out 3"),
     ),
     "full names": (

@@ -184,7 +184,7 @@ def test_a_key_may_be_missing_before_its_first_append():
 ])  # fmt: skip
 def test_an_outcome_that_only_some_lines_have(name, text, right):
     log = f'op=put v=1 / op=put v=2 {name}="{text}" / op=get v=1'
-    lines = ("put => write", "get => read", f"* => value={{v}} outcome={{{name}}}")
+    lines = ("put => write", "get => read", f"* => process=a value={{v}} outcome={{{name}}}")
     assert verdict(log, *lines) == right
 
 

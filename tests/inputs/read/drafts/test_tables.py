@@ -186,7 +186,7 @@ def test_commands_are_compared_although_a_no_op_has_none():
     assert exit_code(f"node,event,term,index,command / {rows}b") == 1
 
 
-@pytest.mark.parametrize(("between", "code"), [("revived", 0), ("heartbeat", 1)])
+@pytest.mark.parametrize(("between", "code"), [("revived", 3), ("heartbeat", 1)])
 def test_an_unknown_row_may_be_the_restart_that_explains_a_replay(between, code):
     applies = "n1,apply,1,1,a / n1,apply,1,2,b"
     rows = f"n1,become_leader,1,, / {applies} / n1,{between},1,, / {applies} / n2,apply,1,1,a"

@@ -189,7 +189,7 @@ def test_a_write_skew_in_each_format(name: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize(("data", "verdict"), [
     (b"w(5,0,0,0)\nw(6,0,0,0)\nr(5,0,1,1)\nw(6,1,1,1)\nr(6,0,2,2)\nw(5,1,2,2)\n", "violated"),
     (b"w(5,0,0,0)\nr(5,0,1,1)\nr(6,0,1,1)\nw(6,1,1,1)\n", "holds"),
-    (b"w(5,0,0,-1)\nr(5,0,1,1)\n", "holds"),
+    (b"w(5,0,0,-1)\nr(5,0,1,1)\nw(6,1,1,1)\n", "holds"),
     (b"[p==0 q==? p:=1]\n---\n[p==1 q==0]\n", "holds"),
     (b"[p==0 q:=1]\n---\n[q==? p:=1]\n", "violated"),
     (b"[p:=0 q:=0]\n---\n[p==0 q:=1]\n---\n[q==0 p:=1]\n", "violated"),

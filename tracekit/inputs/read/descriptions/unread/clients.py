@@ -53,8 +53,9 @@ def doubt_one_client(unread: UnreadFields, mapping: MappingFile) -> Iterator[Gue
         yield from _doubt_one_thread(unread)
         return
     has_calls = "f" in unread.events.columns
-    # With a file for each server, an unread name is more likely a peer's.
-    if mapping.drafted or (unread.has_siblings and not has_calls):
+    # With a file or a container for each server, an unread name is more likely a peer's.
+    has_several = unread.has_siblings or len(unread.log.writers.labels) > 1
+    if mapping.drafted or (has_several and not has_calls):
         return
     if others := [*_read_as_processes(unread), *_read_as_threads(unread)]:
         declare = "add --line '* => process=NAME'"

@@ -92,7 +92,9 @@ def _are_of_replicas(texts: pa.Array, source: str, run: Trace) -> Bool:
 
 def _has_deletes(run: Trace) -> bool:
     f, value = (Values.of_column(run.get(name), len(run)) for name in ("f", "value"))
-    return bool((f.among(("delete",)) | (f.among(("write",)) & value.among(("null",)))).any())
+    is_nil = ~value.present | value.among(("null",))
+    has_argument = run.is_kind(Kind.INVOKE) | ~run.is_kind(Kind.INVOKE).any()
+    return bool((f.among(("delete",)) | (f.among(("write",)) & is_nil & has_argument)).any())
 
 
 def _list_shapes(source: str, log: Unmatched, signs: Mapping[str, Bool]) -> list[Shape]:
