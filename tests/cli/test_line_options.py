@@ -76,9 +76,8 @@ def test_the_command_line_replaces_the_lines_of_the_configuration(text, run):
     Path("tracekit.toml").write_text(text)
     code, output = run("analyze", "a.log")
     assert code == 1 and "parquet" not in output
-    assert (
-        run("analyze", "a.log", "--line", "n1 won't follow in {term} => leader process=n1")[0] == 0
-    )
+    only_n1 = ("--line", "n1 won't follow in {term} => leader process=n1", "--line", "n2 => ignore")
+    assert run("analyze", "a.log", *only_n1)[0] == 0
 
 
 def test_a_mistake_in_the_configuration_is_located(run):

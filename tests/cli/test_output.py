@@ -96,9 +96,6 @@ def test_only_one_function_prints():
         },  # escaped notes for callers of the library
         # keeps what a user's own function prints out of JSON
         "inputs/whole/user_function.py": {"sys.stderr"},
-        "order/happens_before.py": {
-            "warnings.warn"
-        },  # a fixed sentence, for callers of the library
         "kernels/compiled/cache.py": {"logging.getLogger"},  # notes without recorded text
         "report/markdown.py": {"Console", "console.print"},  # into a string
         "kernels/compiled/self_test.py": {"sys.stdout"},  # into a pipe to its parent

@@ -85,7 +85,9 @@ def test_a_doubtful_violation_is_a_suspicion_that_its_saved_mapping_confirms(rea
     mapping = tmp_path / "run.toml"
     assert tracekit.analyze(tmp_path / "run.log", format=mapping).exit_code == 3
     mapping.write_text(re.sub(r"(?m)^(?:drafted =|unsure\.).*", "", mapping.read_text()))
-    assert tracekit.analyze(tmp_path / "run.log", format=mapping).exit_code == 1
+    # A word for a failure is in doubt under any description that does not spell it out.
+    confirmed = 3 if "refused" in reason else 1
+    assert tracekit.analyze(tmp_path / "run.log", format=mapping).exit_code == confirmed
 
 
 @pytest.mark.sweep(quick=1)

@@ -71,7 +71,7 @@ def guess_about_columns(
 def _list_unread(trace: Trace) -> list[str]:
     names = [name for name in trace.columns if name not in FIELD and not find_field(name)]
     names = [name for name in names if not name.startswith("tracekit.") and trace.get(name)]
-    return [name for name in names if name not in trace.run.ignored_columns]
+    return [name for name in names if name not in ("final?", *trace.run.ignored_columns)]
 
 
 def _guess(name: str, chosen: str, other: Alternative) -> Guess:

@@ -137,7 +137,12 @@ CASES = {
     ),
     "the word none": (
         "put none / del / get nil",
-        ["put {value} => write", "del => write value=nil", "get {value} => read"],
+        [
+            "put {value} => write",
+            "del => write value=nil",
+            "get {value} => read",
+            "* => process=ann",
+        ],
         ("nil", "none"),
     ),
     "undescribed tick": (

@@ -29,6 +29,7 @@ from tracekit.trace.trace import Trace
 
 _VERBS = " ".join([*WORDS["calls"].values(), *WORDS["verbs"]["lock"].values()]).split()
 _AFTER_VERB = rf"(?i)\b(?:{'|'.join(verb for verb in _VERBS if verb[1:])}) +(\w+)\b"
+_OF_SERVERS = rf"{REPLICATION}|{any_word('served serves serving handled handling')}"
 _STORES = any_word(rf"{WORDS['servers']['stores']} send\w* sent forward\w* receiv\w+")
 _SERVER = any_word(rf"{WORDS['lists']['server_files']} [nrs]\d+")
 
@@ -79,10 +80,11 @@ def _find_calls(log: Unmatched, column: str, names: set[str]) -> tuple[Int64, pa
 
 
 def _are_of_replicas(texts: pa.Array, source: str, run: Trace) -> Bool:
-    """Returns which lines say that a server applies a write, or passes it on. A client's line never does."""
-    subjects = pc.replace_substring_regex(texts, f"(?s)(?:{REPLICATION}|{_STORES}).*", "")
+    """Returns which lines say that a server serves a call, or applies or passes on a write."""
+    subjects = pc.replace_substring_regex(texts, f"(?s)(?:{_OF_SERVERS}|{_STORES}).*", "")
     is_of_server = matching(subjects, _SERVER) | matching(pa.array([source]), _SERVER)
-    applies = matching(texts, REPLICATION) | (matching(texts, _STORES) & is_of_server)
+    applies = matching(texts, _OF_SERVERS) | (matching(texts, _STORES) & is_of_server)
+    applies &= ~matching(subjects, any_word("client"))
     if not _has_deletes(run):  # Then the server's line is all that shows one.
         applies &= ~matching(texts, any_word(WORDS["calls"]["delete"]))
     callers = unique(run.process[run.is_kind(Kind.INVOKE, Kind.OK)])
