@@ -16,8 +16,13 @@ KNOWN = [case for case in CASES if truth_of(case) is not None and "--follow" not
 OPEN = [case for case in KNOWN if case["exit"] not in (0, 1, 2)]
 CORRECT = [case for case in KNOWN if truth_of(case) == 0]
 RUNNABLE = re.compile(r"(?:^|: )(?:tracekit analyze (?P<command>.*)|(?P<options>--.*?)(?:, .*)?)$")
-UNTRUE = "if the guess is right: --repeats keep"
-"""This step confirms a suspected violation, so what it presumes is false of a correct run."""
+UNTRUE = (
+    "if the guess is right: --repeats keep",
+    "if the guess is right: --separate",
+    "if the guess is right: --check snapshot.consistent",
+    "if not: --model kv:initial=nil",
+)
+"""These steps confirm a suspected violation, so what they presume is false of a correct run."""
 DECLARES = re.compile(r"--(complete|repeats|order|settle|skew)\b")
 
 

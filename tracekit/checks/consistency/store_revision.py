@@ -20,7 +20,7 @@ from tracekit.results import CheckResult, Violation
 
 
 def _applies(execution: Execution) -> bool:
-    return execution.trace.run.marks.has_one_revision and len(execution.derive(_in_order)[0]) > 1
+    return "history.revision" in execution.trace and len(execution.derive(_in_order)[0]) > 1
 
 
 def _in_order(execution: Execution) -> tuple[Int64, Int64]:
@@ -59,7 +59,13 @@ def find_conflicts(execution: Execution) -> Int64:
     return pairs[np.sort(np.unique(pairs[:, 1], return_index=True)[1])]
 
 
-@check("consistency.revisions", applies=_applies)
+@check(
+    "consistency.revisions",
+    applies=_applies,
+    measured=True,
+    declared=lambda execution: execution.trace.run.marks.has_one_revision,
+    on_request=True,
+)
 def revisions(execution: Execution, options: Options) -> CheckResult:
     """The store's revision never decreases, and each update gets a new one."""
     history = execution.derive(history_of)

@@ -189,7 +189,8 @@ def needs_sound_revisions[W: Watches](find: Callable[[W], Finding]) -> Callable[
     @wraps(find)
     def find_unless_excused(w: W) -> Finding:
         finding = find(w)
-        if not len(finding.broken) or not len(w.execution.derive(find_conflicts)):
+        may_be_relayed = len(finding.broken) and w.execution.trace.run.marks.has_one_revision
+        if not may_be_relayed or not len(w.execution.derive(find_conflicts)):
             return finding
         why = Statement(Why.CONTRADICTORY, "the store's own revisions are wrong")
         return suspect(finding, why.as_caveat().with_step("fix consistency.revisions first"))
