@@ -10,7 +10,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.inputs.parse.regex.captures import extract_groups, values_of_key
+from tracekit.inputs.parse.regex.captures import bytes_of, extract_groups, values_of_key
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import unquote
@@ -39,6 +39,8 @@ class Columns:
             return {name: _with_nulls(records, name, rows) for name in names}
 
         texts = self.log.texts_at(rows)
+        if b"{" not in bytes_of(texts)[0].tobytes():  # That spares two slow searches.
+            return {name: _from_pairs(texts, name) for name in names}
         is_json = matching(texts, STARTS_OBJECT)
         if is_json.all():
             return _from_json(texts, names)
