@@ -41,6 +41,12 @@ def test_a_replica_may_apply_a_delete_that_is_described():
     assert verdict(log, *STORE) == HOLDS
 
 
+@pytest.mark.parametrize(("second", "right"), [("2", HOLDS), ("1", UNKNOWN), ("3", UNKNOWN)])
+def test_each_write_may_have_a_second_line(second, right):
+    log = f"ann put x 1 / ann wrote x=1 / ann put x 2 / ann wrote x={second} / bob get x 2"
+    assert verdict(log, *STORE) == right
+
+
 def test_a_name_may_end_like_a_verb():
     assert verdict("ann put billing 1 / billing is gone / bob get billing 1", *STORE) == UNKNOWN
 

@@ -40,6 +40,8 @@ ANY_VALUE = "\0any"
 """What a call may have written if its line does not say."""
 UNWRITTEN = "\0unwritten"
 """Stands for all values that are read, but that no recorded call has written."""
+SEPARATORS = r"""[\s,;=:()\[\]{}<>"'|]+"""
+WRITE_WORDS = " ".join(word for word in f"{WORDS['calls']['write']} writing".split() if word[1:])
 OF_WAITERS = r"wait\w* try\w* tries retry\w* attempt\w* wants? request\w* ask\w* busy denied"
 """The words of a process that does not hold the lock yet."""
 
@@ -177,12 +179,12 @@ def _list_updates(
     updates["at"] -= longest
     may_be_open = matching(strays.texts, f"(?i){TROUBLE_WORDS}")
     updates.loc[may_be_open, ["at", "until"]] = -NEVER, NEVER
-    writes = strays.have(f"{WORDS['calls']['write']} writing")
+    writes = strays.have(WRITE_WORDS)
     updates = updates.assign(
         source=strays.source, line=strays.numbers, may_repeat=writes & ~may_be_open
     )
 
-    words = pc.split_pattern_regex(strays.texts, r"""[\s,;=:()\[\]{}<>"'|]+""")
+    words = pc.split_pattern_regex(strays.texts, SEPARATORS)
     values = pd.Series(words.to_pylist())[writes].explode()
     values = values[values.isin(known)]
     stated = updates.loc[values.index].assign(value=values.to_numpy())

@@ -16,13 +16,19 @@ from tracekit.base.locations import parse_place
 from tracekit.base.words import shorten
 from tracekit.english.headers import shorten_line
 from tracekit.english.lists import WORDS
+from tracekit.english.outcomes import TROUBLE_WORDS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import MAX_SHAPES
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.accounts.naming import REPLICATION, any_word, find_names, is_telling
-from tracekit.inputs.read.descriptions.doubts.strays.calls import StrayCalls, doubt_stray_calls
+from tracekit.inputs.read.descriptions.doubts.strays.calls import (
+    SEPARATORS,
+    WRITE_WORDS,
+    StrayCalls,
+    doubt_stray_calls,
+)
 from tracekit.inputs.read.descriptions.doubts.strays.signs import NAMED, Unmatched
-from tracekit.trace.columns import matching
+from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.provenance.accounts import Account, Shape
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -55,6 +61,8 @@ def settle_strays(run: Trace) -> Trace:
             rows, named = _find_calls(log, column, names[column])
             if column == "key" and len(rows):
                 is_call = ~_are_of_replicas(log.texts.take(rows), source, run)
+                rows, named = rows[is_call], named.filter(is_call)
+                is_call = ~_are_echoes(log.texts.take(rows), rows, named, run)
                 rows, named = rows[is_call], named.filter(is_call)
             if len(rows):
                 texts = log.texts.take(rows)
@@ -90,6 +98,22 @@ def _are_of_replicas(texts: pa.Array, source: str, run: Trace) -> Bool:
     callers = unique(run.process[run.is_kind(Kind.INVOKE, Kind.OK)])
     applies[find_names(subjects, [run.processes[code] for code in callers], "client")[0]] = False
     return applies
+
+
+def _are_echoes(texts: pa.Array, rows: Int64, keys: pa.Array, run: Trace) -> Bool:
+    """Returns the lines about writes, if each recorded write has one more with its key and value."""
+    f, key, value = (Values.of_column(run.get(name), len(run)) for name in ("f", "key", "value"))
+    is_write = f.among(("write",)) & (run.is_kind(Kind.INVOKE) | ~run.is_kind(Kind.INVOKE).any())
+    is_echo = matching(texts, any_word(WRITE_WORDS)) & ~matching(texts, f"(?i){TROUBLE_WORDS}")
+    if not 1 < is_write.sum() == len(unique(rows[is_echo])):
+        return np.zeros(len(rows), np.bool_)
+    pairs = Values.joined([key.texts(), " ", pc.utf8_trim(value.texts(), '"')])
+    written = pairs.only(is_write).without_unused().labels
+    words = pc.split_pattern_regex(texts.cast(pa.string()), SEPARATORS)
+    lines = numbers_of(pc.list_parent_indices(words))
+    said = Values.joined([keys.cast(pa.string()).take(lines), " ", words.flatten()]).only(is_echo[lines])
+    agree = isin(rows[is_echo], rows[lines[said.among(written)]]).all()
+    return is_echo & bool(agree and {*written} <= {*said.without_unused().labels})
 
 
 def _has_deletes(run: Trace) -> bool:
