@@ -47,6 +47,13 @@ def test_each_write_may_have_a_second_line(second, right):
     assert verdict(log, *STORE) == right
 
 
+def test_a_row_names_a_key_in_the_column_of_keys():
+    rows = "k,who,op,v / 7,a,put,1 / {},b,del,7 / 7,b,get,nil"
+    lines = ("* => process={who} key={k} value={v} took=0", "op=put => write", "op=get => read")
+    assert verdict({"run.csv": rows.format(7)}, *lines) == UNKNOWN
+    assert verdict({"run.csv": rows.replace("del,7", "del,").format(8)}, *lines) == VIOLATED
+
+
 def test_a_name_may_end_like_a_verb():
     assert verdict("ann put billing 1 / billing is gone / bob get billing 1", *STORE) == UNKNOWN
 

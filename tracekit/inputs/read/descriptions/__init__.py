@@ -5,9 +5,9 @@
     fields, columns, times      the fields of each verb, from the line and its surroundings
     outcomes                    how each call ended
     events, operations          the columns of a trace
-    doubts, runs                near misses, stray, damaged or repeated lines, and cut values
+    doubts                      near misses, stray or damaged lines, and cut values
     unread                      fields that no template reads
-    traces, account             one trace for each run in a file, and what became of every line
+    runs, account               one trace for each run in a file, and what became of every line
     records                     the same for the dictionaries of a reader function
     linking                     what needs all logs of a run
 

@@ -44,8 +44,8 @@ from tracekit.inputs.read.descriptions.operations.empty_cells import EmptyCells
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.descriptions.runs.logged_tests import LoggedTests
 from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
+from tracekit.inputs.read.descriptions.runs.traces import build_run
 from tracekit.inputs.read.descriptions.times import find_line_times
-from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.descriptions.unread.clients import doubt_one_client
 from tracekit.inputs.read.descriptions.unread.fields import UnreadFields
 from tracekit.inputs.read.descriptions.unread.results import doubt_results

@@ -24,7 +24,7 @@ from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.descriptions.reader import split_runs
-from tracekit.inputs.read.descriptions.traces import build_run
+from tracekit.inputs.read.descriptions.runs.traces import build_run
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.read.language.mapping import Layout, MappingFile

@@ -84,6 +84,10 @@ def _find_calls(log: Unmatched, column: str, names: set[str]) -> tuple[Int64, pa
     if not all(is_telling(name, is_sure=True) for name in names):
         # In `del 7` and `del a`, the verb serves as a label.
         texts = pc.replace_substring_regex(texts, _AFTER_VERB, r"\0 key \1")
+        for cells in log.cells:  # A table has its labels in the header.
+            texts = pc.binary_join_element_wise(
+                texts.cast(pa.string()), cells.texts().fill_null(""), " key "
+            )
     return find_names(texts, names, column, are_sure=True)
 
 
@@ -111,7 +115,9 @@ def _are_echoes(texts: pa.Array, rows: Int64, keys: pa.Array, run: Trace) -> Boo
     written = pairs.only(is_write).without_unused().labels
     words = pc.split_pattern_regex(texts.cast(pa.string()), SEPARATORS)
     lines = numbers_of(pc.list_parent_indices(words))
-    said = Values.joined([keys.cast(pa.string()).take(lines), " ", words.flatten()]).only(is_echo[lines])
+    said = Values.joined([keys.cast(pa.string()).take(lines), " ", words.flatten()]).only(
+        is_echo[lines]
+    )
     agree = isin(rows[is_echo], rows[lines[said.among(written)]]).all()
     return is_echo & bool(agree and {*written} <= {*said.without_unused().labels})
 

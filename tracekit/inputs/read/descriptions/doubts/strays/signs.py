@@ -16,6 +16,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.english.lists import WORDS
 from tracekit.history.intervals import READS
+from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.leftovers import has_words, mask, signs_in
 from tracekit.inputs.read.accounts.naming import any_word
 from tracekit.inputs.read.descriptions.columns import Columns
@@ -79,6 +80,7 @@ class Unmatched:
     signs: by field, the lines that may have recorded it, whatever names the run has.
     names: by column of `NAMED`, the names in the log. A transaction's events do not keep them.
     read_words: the words that only the templates of reads have.
+    cells: in a table, the cells of the columns that give the keys or locks.
     """
 
     numbers: Int64
@@ -86,6 +88,7 @@ class Unmatched:
     signs: Mapping[str, Bool]
     names: Mapping[str, Sequence[str]]
     read_words: Sequence[str]
+    cells: Sequence[Values]
 
 
 def collect_unmatched(
@@ -109,7 +112,15 @@ def collect_unmatched(
         *_find_evidence(texts, description, are_rows=log.records is not None),
     ):
         signs[field] = signs.get(field, False) | has_sign
-    return Unmatched(log.numbers[rows], texts, signs, names, _list_read_words(description))
+    cells = Columns(log).cells_at(rows, _list_naming_columns(description) if log.records else ())
+    read_words = _list_read_words(description)
+    return Unmatched(log.numbers[rows], texts, signs, names, read_words, list(cells.values()))
+
+
+def _list_naming_columns(description: Description) -> list[str]:
+    settings = (description.settings_of(*event) for event in description.events)
+    sources = " ".join(some.get(field, "") for some in settings for field in ("key", "lock"))
+    return sorted(set(REFERENCE.findall(sources)))
 
 
 def _list_names(log: DescribedLog, events: Events, column: str) -> list[str]:
