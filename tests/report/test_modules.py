@@ -98,7 +98,7 @@ def of_events(tab: Tab, columns: Columns, expression: str) -> Any:
 def test_relations_are_happens_before(answers: list[tuple[Execution, Columns, Any]]) -> None:
     for run, columns, answer in answers:
         rows = columns.rows
-        before = run.happens_before.precedes
+        before = run.happens_before.surely_precedes
         outside = run.trace.kind[rows] == Kind.FAULT
         for a, relations in enumerate(answer["relations"]):
             if relations is None:

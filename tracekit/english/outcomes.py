@@ -86,7 +86,7 @@ _NO_RESPONSE = re.compile(
     r"|connection (?:\w+ )?(?:reset|closed|lost)|lost connection"
 )
 _REFUSAL = re.compile(r"(?i)reject|refus|denied|conflict|mismatch|wrong.?leader")
-_NEVER_BEGUN = re.compile(r"\b(?:connect|dial|pool|lock wait|lock timeout)\b")
+_NEVER_BEGUN = re.compile(r"\b(?:connect|dial|pool|lock wait|lock timeout|nothing was written)\b")
 _NEGATIONS = {"no", "not", "non", "cannot", "wrong", "bad", "invalid", "maybe", "retry", "already"}
 _NOTHING = re.compile(r"(?i)[<(]?(?:nil|null|none|undefined|)[>)]?")
 _ERROR = r"(?:err(?:ors?|no)?|exceptions?|fail(?:ures?|ed)?)"

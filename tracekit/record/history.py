@@ -85,6 +85,8 @@ class History:
     """
 
     def __init__(self, run: Run) -> None:
+        # A client raises `Rejected` only if it is sure, even where the reason is a timeout.
+        run = replace(run, ignored_columns=("error",))
         self.prefix = f"tracekit-{secrets.token_hex(4)}-"
         self.keys: set[str] = set()
         self.outcomes: Counter[str] = Counter()
