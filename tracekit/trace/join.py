@@ -464,7 +464,13 @@ def _merge_runs(traces: Sequence[Trace], here: set[str]) -> Run:
             merged[entry.name] = joint_claims(traces)
         elif entry.name == "unsure":
             merged[entry.name] = joint_questions(traces)
-        elif entry.name in ("byzantine", "undecidable", "unread", "broken_assumptions"):
+        elif entry.name in (
+            "byzantine",
+            "undecidable",
+            "unread",
+            "broken_assumptions",
+            "ignored_columns",
+        ):
             merged[entry.name] = tuple(
                 dict.fromkeys(member for members, _ in values for member in members)
             )

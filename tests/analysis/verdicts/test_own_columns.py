@@ -2,6 +2,7 @@
 
 import json
 import random
+from dataclasses import replace
 from pathlib import Path
 
 import pandas as pd
@@ -17,6 +18,8 @@ from tests.inputs.read.descriptions.support import (
     analyze,
     command,
 )
+from tests.support.examples import recording
+from tracekit.trace.join import join
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
@@ -205,3 +208,9 @@ def test_a_column_may_be_the_group_unless_it_is_unique_or_follows_the_process(
 def test_nil_is_advised_only_for_a_line_that_says_so(line, is_advised):
     code, output = analyze(line, "get x => read")
     assert code == ERROR and ("value=nil" in output) == is_advised
+
+
+def test_logs_join_although_only_one_ignores_a_column():
+    first, second = (recording(f"{name} tick") for name in "ab")
+    first = replace(first, run=replace(first.run, ignored_columns=("error",)))
+    assert join([first, second]).run.ignored_columns == ("error",)
