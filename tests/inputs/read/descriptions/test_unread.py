@@ -54,6 +54,26 @@ def test_a_row_names_a_key_in_the_column_of_keys():
     assert verdict({"run.csv": rows.replace("del,7", "del,").format(8)}, *lines) == VIOLATED
 
 
+@pytest.mark.parametrize("joint", ["/", ":", " "])
+def test_a_line_may_name_a_key_that_is_made_of_two_fields(joint):
+    key = f'key="{{tenant}}{joint}{{key}}"'
+    lines = [f"{line.replace(' =>', ' in {tenant} =>')} {key}" for line in STORE]
+    start = "a put x 1 in red / b get x 1 in red"
+    assert verdict(start, *lines) == HOLDS
+    assert verdict(f"{start} / b misses x in red", *lines) == UNKNOWN
+    lost = f"{start} / {{}} / a put x 2 in blue / a put x 3 in blue / b get x nil in red"
+    assert verdict(lost.format("b del x in red"), *lines) == UNKNOWN
+    assert verdict(lost.format("b del y in red"), *lines) == VIOLATED
+
+
+def test_a_line_may_name_a_lock_by_the_end_of_its_path():
+    log = (
+        "w1 acquired /l/db / {} expired / w2 acquired /l/db / w2 released /l/db / w1 released /l/db"
+    )
+    assert verdict(log.format("db"), *LOCK) == UNKNOWN
+    assert verdict(log.format("cache"), *LOCK) == VIOLATED
+
+
 def test_a_name_may_end_like_a_verb():
     assert verdict("ann put billing 1 / billing is gone / bob get billing 1", *STORE) == UNKNOWN
 

@@ -28,7 +28,7 @@ from tracekit.english.lists import WORDS
 from tracekit.english.outcomes import TROUBLE_WORDS
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.accounts.naming import any_word
+from tracekit.inputs.read.accounts.naming import any_word, is_telling
 from tracekit.trace.columns import from_arrow, matching
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import Kind
@@ -81,6 +81,15 @@ class StrayCalls:
         return matching(self.texts, any_word(" ".join(one for one in words.split() if one[1:])))
 
 
+def shorten_name(name: str) -> str:
+    """Returns the part of a key or lock by which a line may name it: ``x`` of ``red/x``.
+
+    The rest may come from another field of the line, as with ``key={tenant}/{key}``.
+    """
+    last = re.split(r"[/:\s]", name)[-1]
+    return last if last != name and is_telling(last, is_sure=True) else name
+
+
 def doubt_stray_calls(run: Trace, strays: Sequence[StrayCalls]) -> Iterator[Guess]:
     """Yields the guess that the strays are not calls, if some of them could be updates."""
     updates = [some for some in map(StrayCalls.only_updates, strays) if len(some.numbers)]
@@ -129,6 +138,7 @@ def _find_results(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Boo
     )
     if "key" not in run:  # A transaction has its keys inside its value.
         updates["name"] = ""
+    calls = calls.assign(key=calls.name, name=calls.name.map(shorten_name))
     if _repeat_writes(updates, calls[calls.f == "write"]):
         updates.loc[updates.may_repeat, "value"] = UNWRITTEN
 
@@ -136,7 +146,7 @@ def _find_results(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> Boo
     is_write = (calls.f == "write") & (calls.kind == Kind.OK)
     writes = calls[is_write].rename(columns={"end": "at", "start": "until"})
     results = calls[~is_write & (calls.kind != Kind.INFO)]
-    since = _find_latest(writes, results.assign(at=results.start - 1), ["name"])
+    since = _find_latest(writes, results.assign(at=results.start - 1), ["key"])
 
     # Only what a register returns shows which update it has seen.
     results = results.assign(at=results.end)
@@ -213,7 +223,8 @@ def _with_new_locks(run: Trace, times: Int64, strays: Sequence[StrayCalls]) -> T
     since = previous.fillna(-NEVER + 1).to_numpy(np.int64)
     # A stray's bounds are the times of its neighbors, so they count only if they tie.
     is_tied = events["at"].duplicated(keep=False).to_numpy()
-    until = _find_latest(lines, events.assign(at=events["at"] - ~is_tied), ["name"])
+    queries = events.assign(at=events["at"] - ~is_tied, name=events.name.map(shorten_name))
+    until = _find_latest(lines, queries, ["name"])
     events["follows"] = until >= since + (not is_tied.any())
     renewals = (events.follows & events.is_grant).groupby(events.name).cumsum()
     locks = (events.name + "#" + renewals.astype(str)).sort_index()

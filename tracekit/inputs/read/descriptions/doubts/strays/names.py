@@ -26,6 +26,7 @@ from tracekit.inputs.read.descriptions.doubts.strays.calls import (
     WRITE_WORDS,
     StrayCalls,
     doubt_stray_calls,
+    shorten_name,
 )
 from tracekit.inputs.read.descriptions.doubts.strays.signs import NAMED, Unmatched
 from tracekit.trace.columns import matching, numbers_of
@@ -58,7 +59,7 @@ def settle_strays(run: Trace) -> Trace:
         source = next((parse_place(shape.place)[0] for shape in account.shapes), account.source)
         signs = dict(log.signs)
         for column, field in NAMED.items():
-            rows, named = _find_calls(log, column, names[column])
+            rows, named = _find_calls(log, column, set(map(shorten_name, names[column])))
             if column == "key" and len(rows):
                 is_call = ~_are_of_replicas(log.texts.take(rows), source, run)
                 rows, named = rows[is_call], named.filter(is_call)
@@ -111,7 +112,7 @@ def _are_echoes(texts: pa.Array, rows: Int64, keys: pa.Array, run: Trace) -> Boo
     is_echo = matching(texts, any_word(WRITE_WORDS)) & ~matching(texts, f"(?i){TROUBLE_WORDS}")
     if not 1 < is_write.sum() == len(unique(rows[is_echo])):
         return np.zeros(len(rows), np.bool_)
-    pairs = Values.joined([key.texts(), " ", pc.utf8_trim(value.texts(), '"')])
+    pairs = Values.joined([key.map(shorten_name).texts(), " ", pc.utf8_trim(value.texts(), '"')])
     written = pairs.only(is_write).without_unused().labels
     words = pc.split_pattern_regex(texts.cast(pa.string()), SEPARATORS)
     lines = numbers_of(pc.list_parent_indices(words))
