@@ -58,7 +58,7 @@ def test_other_lines_are_placed_by_their_time_or_next_to_their_neighbors(
         "",
         f"{date}10:00:00.260 truncating log",
     ]
-    write(tmp_path / "logs/disk.out", disk)
+    write(tmp_path / "logs/disk.log", disk)
     page = report(tmp_path, tmp_path / "logs/api.log", tmp_path / "logs", "--report-lines", "all")
     lines = lines_of(page)
     assert texts(lines) == [
@@ -71,7 +71,7 @@ def test_other_lines_are_placed_by_their_time_or_next_to_their_neighbors(
         disk[3],
         *api[4:],
     ]
-    assert sources(lines)[7:9] == ["api.log:6", "disk.out:4"]
+    assert sources(lines)[7:9] == ["api.log:6", "disk.log:4"]
     assert unpack(lines["used"]) == [0, 1, 0, 0, 1, 1, 0, 1, 0, 1, 1]
     assert unpack(lines["owners"]) == [1, 1, 4, 4, 5, 5, 7, 7, 9, 9, 10, 10]
     schema = resources.files("tracekit.report.html").joinpath("page.schema.json").read_text("utf-8")
@@ -82,24 +82,24 @@ def test_other_lines_are_placed_by_their_time_or_next_to_their_neighbors(
 def test_one_late_date_does_not_delay_the_lines_below_it(tmp_path: Path) -> None:
     write(tmp_path / "logs/api.log", calls(3))
     write(
-        tmp_path / "logs/tls.out",
+        tmp_path / "logs/tls.log",
         [f"{stamp(110)} renewed", "  until 2027-01-01 00:00:00", f"{stamp(160)} idle"],
     )
     lines = lines_of(
         report(tmp_path, tmp_path / "logs/api.log", tmp_path / "logs", "--report-lines", "all")
     )
-    assert sources(lines)[:5] == ["api.log:1", "tls.out:1", "tls.out:2", "api.log:2", "tls.out:3"]
+    assert sources(lines)[:5] == ["api.log:1", "tls.log:1", "tls.log:2", "api.log:2", "tls.log:3"]
 
 
 @pytest.mark.slow
 def test_a_log_on_another_clock_comes_last_and_other_files_are_not_listed(tmp_path: Path) -> None:
     write(tmp_path / "logs/api.log", calls(3))
-    write(tmp_path / "logs/disk.out", ["2026-03-01 05:00:00 disk is slow"])
+    write(tmp_path / "logs/disk.log", ["2026-03-01 05:00:00 disk is slow"])
     write(tmp_path / "logs/settings.txt", [f"password: {SECRET}"])
     page = report(tmp_path, tmp_path / "logs/api.log", tmp_path / "logs", "--report-lines", "all")
-    assert sources(lines_of(page))[-1] == "disk.out:1"
+    assert sources(lines_of(page))[-1] == "disk.log:1"
     assert lines_of(page)["notes"] == [
-        "disk.out has no times that fit the run, so its lines come last."
+        "disk.log has no times that fit the run, so its lines come last."
     ]
     assert not has_secret(page)
 

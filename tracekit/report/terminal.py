@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.result import RunResult, is_stall_guessed
+from tracekit.analysis.verdicts.doubts import fork_of
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.statements import Key, facts_of, key_of, with_its_step
 from tracekit.base.words import Style, clean, count, listed, plain, wrapped
@@ -31,6 +32,7 @@ from tracekit.report.headline import (
 )
 from tracekit.report.measurements import ABOUT_ELECTIONS, extent, faults, measured, notable
 from tracekit.results import CheckResult, Verdict, Violation, finding
+from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind
 
@@ -130,9 +132,18 @@ def is_fruitless_draft(result: RunResult) -> bool:
         return False
     if result.if_accepted is not None:
         return is_fruitless_draft(result.if_accepted)
+    if _lacks_only_skipped_files(result):
+        return False
     return all(
         check.verdict is Verdict.HOLDS for check in result.required if check.check in result.asked
     )
+
+
+def _lacks_only_skipped_files(result: RunResult) -> bool:
+    """Whether the run would pass, if no file beside its logs had been skipped."""
+    skipped = {guess.chosen for guess in guesses_among(result.rests_on) if "skipped" in guess.facts}
+    forks = [fork_of(reason) for check in result.required for reason in check.reasons]
+    return bool(forks) and all(fork and fork.chosen in skipped for fork in forks)
 
 
 def is_asked(check: CheckResult, result: RunResult) -> bool:
@@ -149,7 +160,8 @@ def narrow_to_decided(result: RunResult) -> RunResult:
     if result.if_accepted is not None:
         shown = set(narrow_to_decided(result.if_accepted))
         return replace(result, checks=tuple(one for one in result.checks if one.check in shown))
-    if not result.trace.is_drafted_prose or is_fruitless_draft(result):
+    is_whole = is_fruitless_draft(result) or _lacks_only_skipped_files(result)
+    if not result.trace.is_drafted_prose or is_whole:
         return result
     from tracekit.report.drafts import hide_undecided
 

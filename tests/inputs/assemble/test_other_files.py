@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 
+from tests.report.logs import calls
 from tracekit.cli.main import main
 
 LOCK = ("[{process}] acquired {lock} => grant", "[{process}] releasing {lock} => release")
@@ -100,3 +101,11 @@ def test_a_skipped_file_with_the_extension_of_a_log_blocks_a_pass(stray, text, r
     write("run/ann.log", "".join(f"{json.dumps(event)}\n" for event in events))
     write(f"run/{stray}", text)
     assert run("run") == exit_code
+
+
+@pytest.mark.slow
+def test_a_guessed_log_says_which_skipped_file_prevents_its_pass(capsys):
+    write("logs/api.log", "\n".join(calls(3)) + "\n")
+    write("logs/tls.log", "certificate renewed\n")
+    assert run("logs/api.log", "logs") == 3
+    assert "tls.log could not be read" in " ".join(capsys.readouterr().out.split())
