@@ -53,7 +53,8 @@ class Options:
     ----------
     model: the sequential specification, such as ``kv`` or ``NAME:fail=asserts,nil=any``. None uses
         the declared or inferred one.
-    skew_ns: a bound on how far clocks differ. With 0, `tracekit.order.physical_clocks.shared_clock` decides.
+    skew_ns: a bound on how far clocks differ; 0 declares one clock. With None,
+        `tracekit.order.physical_clocks.shared_clock` decides.
     budget_s: the work that each search may do, in seconds on a typical machine.
     never: expressions (`tracekit.order.global_states.expressions`) that no global state may satisfy.
     inevitable: expressions that every observation must satisfy at some point.
@@ -68,7 +69,7 @@ class Options:
     """
 
     model: str | Model | None = None
-    skew_ns: int = 0
+    skew_ns: int | None = None
     budget_s: float = 60.0
     never: tuple[str, ...] = ()
     inevitable: tuple[str, ...] = ()

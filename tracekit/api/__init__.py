@@ -80,7 +80,7 @@ class Settings(TypedDict, total=False):
     accept: bool
     lines: Lines | None
     causality: Causality
-    skew: Duration
+    skew: Duration | None
     budget: Duration
     complete: bool
     join: bool
@@ -125,7 +125,7 @@ def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result:
         templates to meanings. Without a verb, they correct the guess for a table.
     causality: what orders operations for the causal checks: ``"sessions"`` (default),
         ``"messages"`` or ``"both"``.
-    skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. Default: 0.
+    skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. 0 declares one clock.
     budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
     complete: declares that no event is missing.
     join: declares that all files are one run, and that the tests in them share their servers.
@@ -288,7 +288,7 @@ def settings_of(keywords: Settings) -> RunSettings:
         model=_model(keywords.get("model")),
         expect=keywords.get("expect"),
         causality=causality,
-        skew=_seconds(keywords.get("skew", 0), "skew="),
+        skew=None if (skew := keywords.get("skew")) is None else _seconds(skew, "skew="),
         budget=_seconds(keywords.get("budget", Options.budget_s), "budget="),
         complete=keywords.get("complete", False),
         join=keywords.get("join") or None,

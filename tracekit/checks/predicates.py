@@ -23,7 +23,7 @@ def never(execution: Execution, options: Options) -> CheckResult:
     detections = {}
     for text in options.never:
         detection = possibly(
-            execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s
+            execution, text, skew_ns=options.skew_ns, budget_s=options.budget_s
         )
         why = _skipped_input(execution, text) or (
             _missing_message(execution, detection) if detection.answer else ""
@@ -53,7 +53,7 @@ def inevitable(execution: Execution, options: Options) -> CheckResult:
     detections = {}
     for text in options.inevitable:
         detection = definitely(
-            execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s
+            execution, text, skew_ns=options.skew_ns, budget_s=options.budget_s
         )
         why = _skipped_input(execution, text) or (
             _missing_event(execution, text) if detection.answer is False else ""

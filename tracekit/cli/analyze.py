@@ -236,11 +236,10 @@ Exit codes:
 @click.option(
     "--skew",
     type=Seconds(),
-    default=0.0,
     help=(
         "Assume that the clocks of different processes differ by at most this much, such as 5ms. "
-        "Default: the bounds that the trace declares. Without any, "
-        "the clocks are assumed to agree unless messages show that they do not."
+        "0 declares one clock. Default: the bounds that the trace declares, or else "
+        "one clock for each file."
     ),
 )
 @click.option(

@@ -186,10 +186,10 @@ def command(
     if unused := [option for option in given_options(settings) if option not in ALWAYS_USED]:
         raise click.UsageError(f"{unused[0]} requires --why")
 
-    skew = settings["skew"]
+    skew_ns = None if settings["skew"] is None else round(settings["skew"] * 1e9)
     budget = settings["budget"]
     choices = with_lines(settings["from_"], settings["lines"])
-    execution = Execution(read_one(traces, choices), Options(skew_ns=round(skew * 1e9)))
+    execution = Execution(read_one(traces, choices), Options(skew_ns=skew_ns))
     if browser:
         _serve(execution, around or at, "--around" if at is None else "--at")
         return 0
@@ -202,7 +202,7 @@ def command(
     if expression is not None:
         with status("looking for a state") as _:
             detection = possibly(
-                execution, expression, skew_ns=round(skew * 1e9) or None, budget_s=budget
+                execution, expression, skew_ns=skew_ns, budget_s=budget
             )
         emit(_state(execution, expression, detection))
         return 3 if detection.answer is None else 0

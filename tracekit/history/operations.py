@@ -212,7 +212,7 @@ def operations_of(
     trace: Trace,
     program: ProgramOrder | None = None,
     order: Callable[[], HappensBefore] | None = None,
-    skew_ns: int = 0,
+    skew_ns: int | None = None,
 ) -> Operations:
     """Pairs invocations with completions. O(n log n).
 
@@ -601,7 +601,9 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
     return early
 
 
-def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensBefore]) -> _Times:
+def _times(
+    trace: Trace, rows: Int64, skew_ns: int | None, order: Callable[[], HappensBefore]
+) -> _Times:
     """Picks the column that orders the operations in real time.
 
     rows: one for each operation.
@@ -624,7 +626,7 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
 
 
 def _client_clocks(
-    trace: Trace, clients: Int64, skew_ns: int, order: Callable[[], HappensBefore]
+    trace: Trace, clients: Int64, skew_ns: int | None, order: Callable[[], HappensBefore]
 ) -> TimeSource:
     """Puts into words what `compare_clocks` decides about the clients."""
     clocks = compare_clocks(trace, clients, skew_ns, order)
@@ -639,9 +641,9 @@ def _client_clocks(
         description = ONE_CLOCK
     elif clocks.declared_ns is not None:
         description = f"clocks that differ by at most {duration(clocks.declared_ns)} (declared)"
-    elif domains == 1:
+    elif domains == 1 or skew_ns == 0:
         description = Statement(Assumed.REAL_TIME, "one shared clock (declared)", routine=True)
     else:
         description = f"{domains} clocks with unbounded skew (declared)"
-    overridden = skew_ns not in (0, clocks.declared_ns)
+    overridden = skew_ns not in (None, clocks.declared_ns or 0)
     return TimeSource("time_ns", description, assumed, clocks.bound_ns, refuted, overridden)

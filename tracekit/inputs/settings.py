@@ -43,7 +43,7 @@ class Settings:
     model: str | Model | None = None
     expect: str | None = None
     causality: str = Options.causality
-    skew: float = 0.0
+    skew: float | None = None
     budget: float = Options.budget_s
     join: bool | None = None
     complete: bool = False
@@ -60,7 +60,7 @@ class Settings:
         """The part that checks read."""
         return Options(
             model=self.model,
-            skew_ns=round(self.skew * 1e9),
+            skew_ns=None if self.skew is None else round(self.skew * 1e9),
             budget_s=self.budget,
             never=self.never,
             inevitable=self.inevitable,

@@ -460,6 +460,8 @@ def _merge_runs(traces: Sequence[Trace], here: set[str]) -> Run:
         values = [(getattr(trace.run, entry.name), trace) for trace in traces]
         if entry.name == "coverage":
             merged[entry.name] = _merge_coverage(traces, here)
+        elif entry.name == "sources":
+            merged[entry.name] = _merge_sources(traces)
         elif entry.name == "claims":
             merged[entry.name] = joint_claims(traces)
         elif entry.name == "unsure":
@@ -481,6 +483,16 @@ def _merge_runs(traces: Sequence[Trace], here: set[str]) -> Run:
                 entry.name, [(v, trace) for v, trace in values if v is not None]
             )
     return Run(**merged)
+
+
+def _merge_sources(traces: Sequence[Trace]) -> dict[str, str]:
+    """Makes each log the source of its processes' times, unless it names their sources itself."""
+    sources: dict[str, str] = {}
+    for trace in traces:
+        if "time_ns" in trace:
+            own = dict.fromkeys(first_seqs(trace), Path(trace.path or "").name)
+            sources = {**own, **trace.run.sources, **sources}
+    return sources
 
 
 def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str, bool]]:

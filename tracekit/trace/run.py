@@ -87,6 +87,8 @@ class Run:
     spelling_matters: whether two spellings of a number, such as 1.1 and 1.10, are different values.
         None means undeclared.
     ignored_columns: the user's own columns that have no bearing on any check.
+    sources: by process, the log or the machine whose clock gave its times. The processes that it
+        leaves out share one source.
     """
 
     system: str | None = None
@@ -113,6 +115,7 @@ class Run:
     model_inferred: bool | None = field(default=None, kw_only=True)
     spelling_matters: bool | None = field(default=None, kw_only=True)
     ignored_columns: tuple[str, ...] = field(default=(), kw_only=True)
+    sources: Mapping[str, str] = field(default_factory=dict, kw_only=True)
 
     @property
     def partial(self) -> frozenset[str]:
@@ -308,6 +311,7 @@ _SHAPES: dict[str, tuple[Any, str]] = {
         lambda v: isinstance(v, dict) and all(_maps_to(bool)(w) for w in v.values()),
         'an object of {"start": bool, "end": bool} by process',
     ),
+    "sources": (_maps_to(str), "an object of strings"),
     "channels": (_maps_to(bool), "an object of booleans"),
     "bounds": (_are_bounds, "an object of integers between -2^62 and 2^62"),
     "model_inferred": (lambda v: isinstance(v, bool), "a boolean"),

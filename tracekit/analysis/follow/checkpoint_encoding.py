@@ -50,7 +50,7 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     Account: ("templates", "run_bounds", "is_converted", "proposal", "unmatched"),
     Shape: ("likeness", "breaks_at", "quote", "is_stray"),
     TemplateUse: ("tails", "basis"),
-    Run: ("spelling_matters", "ignored_columns"),
+    Run: ("spelling_matters", "ignored_columns", "sources"),
     Violation: ("other_lines", "guess"),
 }
 """The fields that older checkpoints lack. Their defaults must say that nothing is known."""

@@ -66,7 +66,7 @@ def _count_voters(paxos: Paxos, cases: PaxosSteps, case: Int64, votes: PaxosStep
     is_late = paxos.is_no_later(at, votes.at)
     if paxos.present("time_ns").all():
         time = paxos.numbers("time_ns")
-        is_late = time[votes.at] > time[at] + paxos.execution.options.skew_ns
+        is_late = time[votes.at] > time[at] + (paxos.execution.options.skew_ns or 0)
     in_time = replace(votes, at=case)[~is_late]
     ballots = in_time.first("at", "ballot", "process").per("at", "ballot")
     voters = np.zeros(len(cases), np.int64)

@@ -76,7 +76,7 @@ class Clocks:
 
 
 def compare_clocks(
-    trace: Trace, processes: Int64, asked_ns: int, order: Callable[[], HappensBefore]
+    trace: Trace, processes: Int64, asked_ns: int | None, order: Callable[[], HappensBefore]
 ) -> Clocks:
     """Decides how far the clocks of some processes may differ.
 
@@ -85,7 +85,7 @@ def compare_clocks(
     Parameters
     ----------
     processes: their codes, each once.
-    asked_ns: the caller's bound; 0 if there is none.
+    asked_ns: the caller's bound, if there is one.
     order: returns happens-before. It is called only if the trace has messages and they can change
         the result.
     """
@@ -97,8 +97,8 @@ def compare_clocks(
     declared = (
         declared_ns is not None or has_named_clock or bool((skew.own[processes] < UNDECLARED).any())
     )
-    if asked_ns:
-        basis = Basis.DECLARED if declared else Basis.ASSUMED
+    if asked_ns is not None:
+        basis = Basis.DECLARED if declared or not asked_ns else Basis.ASSUMED
         return Clocks(basis, Skew.uniform(trace, min(asked_ns, MAX_READING)), asked_ns, declared_ns)
     if declared_ns is not None:
         return Clocks(Basis.DECLARED, skew, declared_ns, declared_ns)

@@ -41,7 +41,7 @@ class Mark:
     events: int = 0
     coverage: Mapping[str, Mapping[str, bool]] | None = None
     closes_gaps: bool = False
-    skew_ns: int = 0
+    skew_ns: int | None = None
     never: tuple[str, ...] = ()
     inevitable: tuple[str, ...] = ()
     causality: str = "sessions"
