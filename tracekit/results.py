@@ -114,6 +114,12 @@ CUT_UNCHECKED = "cut not checked"
 """Ends the remark about snapshots whose log shows no cut."""
 PER = "per"
 """The fact of a monitor's violation that gives the value of each field in its `per`."""
+ORDERINGS = "orderings"
+"""The fact of a violation that lists all that it needs from the clocks of different sources.
+
+Each entry has two rows, and the nanoseconds by which the second comes too late for the first. The
+violation remains as long as none of these differences shrinks to zero.
+"""
 SERVES = "serves the read"
 """The step of a cause that says only who responded."""
 BROKEN = "<- rule broken here"

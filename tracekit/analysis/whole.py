@@ -42,6 +42,7 @@ from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 from tracekit.version import TOOL
+lazy from tracekit.checks.offsets.judging import allow_for_offsets
 
 Progress = Callable[[str, int, int], None]
 MIN_HASHED_APART = 50_000
@@ -395,7 +396,12 @@ def _run(
     if not required:
         options = replace(options, budget_s=min(options.budget_s, search_s), required=False)
     try:
-        outcome = CheckResult(reasons=missing) if missing else candidate.run(execution, options)
+        if missing:
+            outcome = CheckResult(reasons=missing)
+        elif execution.trace.run.sources:
+            outcome = allow_for_offsets(candidate.run, execution, options)
+        else:
+            outcome = candidate.run(execution, options)
     except (MemoryError, OSError, ImportError) as error:  # the other checks may still fit
         if not is_lack_of_memory(error):
             raise

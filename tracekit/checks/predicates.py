@@ -22,9 +22,7 @@ def never(execution: Execution, options: Options) -> CheckResult:
     """No global state that the run may have passed through satisfies the expression."""
     detections = {}
     for text in options.never:
-        detection = possibly(
-            execution, text, skew_ns=options.skew_ns, budget_s=options.budget_s
-        )
+        detection = possibly(execution, text, skew_ns=options.skew_ns, budget_s=options.budget_s)
         why = _skipped_input(execution, text) or (
             _missing_message(execution, detection) if detection.answer else ""
         )
@@ -52,9 +50,7 @@ def inevitable(execution: Execution, options: Options) -> CheckResult:
     """
     detections = {}
     for text in options.inevitable:
-        detection = definitely(
-            execution, text, skew_ns=options.skew_ns, budget_s=options.budget_s
-        )
+        detection = definitely(execution, text, skew_ns=options.skew_ns, budget_s=options.budget_s)
         why = _skipped_input(execution, text) or (
             _missing_event(execution, text) if detection.answer is False else ""
         )

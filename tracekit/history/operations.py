@@ -1,7 +1,7 @@
 """Pairs the events invoke, ok, fail and info into the operations of a history."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import field
+from dataclasses import field, replace
 from enum import IntEnum
 from functools import cached_property, partial
 from typing import Any
@@ -11,19 +11,25 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, concat, difference, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.base.statements import Assumed, Statement, facts_of
+from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.history.canonical import canonical
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.messages.matching import match
-from tracekit.order.physical_clocks.shared_clock import Basis, compare_clocks
+from tracekit.order.physical_clocks.shared_clock import (
+    Basis,
+    are_unbounded_sources,
+    compare_clocks,
+    is_rounding,
+)
 from tracekit.order.physical_clocks.skew import Skew
 from tracekit.order.physical_clocks.sources import (
     BY_INDEX,
     BY_ROWS,
     BY_SIMULATOR,
     ONE_CLOCK,
+    across_sources,
     assume_order,
 )
 from tracekit.order.precedence.real_time import has_file_order, rank_clocks
@@ -78,6 +84,7 @@ class TimeSource:
         bounds that.
     refuted: whether the reason for that is that messages prove the clocks to differ.
     overridden: whether the caller's bound replaces the one in the description.
+    has_several_sources: whether the clients' times may be offset by amounts that nobody declared.
     """
 
     column: str | None
@@ -86,10 +93,15 @@ class TimeSource:
     skew_ns: int | None = 0
     refuted: bool = False
     overridden: bool = False
+    has_several_sources: bool = field(default=False, kw_only=True)
 
     @property
     def text(self) -> Statement:
         """The assumption that results list."""
+        return across_sources(self._assumption) if self.has_several_sources else self._assumption
+
+    @property
+    def _assumption(self) -> Statement:
         if self.column is None and self.assumed:
             return Guess(
                 Assumed.REAL_TIME,
@@ -190,6 +202,14 @@ class Operations:
         It also returns each number's key, or None for a missing key.
         """
         return _keys(self.key, len(self))
+
+    def orderings(self, earlier: Int64, later: Int64, more_than_ns: int = 0) -> list[list[int]]:
+        """The `ORDERINGS` of a violation that needs some operations to end before others start."""
+        gaps = self.start[later] - self.end[earlier] - more_than_ns - (self.real_time.skew_ns or 0)
+        rows: list[list[int]] = np.column_stack(
+            [self.completion[earlier], self.row[later], gaps]
+        ).tolist()
+        return rows
 
 
 def _keys(column: Column | None, n: int) -> tuple[Int64, list[str | int | None]]:
@@ -633,11 +653,9 @@ def _client_clocks(
     assumed = clocks.basis is Basis.ASSUMED
     refuted = clocks.basis is Basis.REFUTED
     domains = len(unique(Skew.declared(trace).domain[clients]))
-    roundings = [facts_of(phrase).get("error_ns", 0) for phrase in trace.inferred]
     if refuted:
         description = "messages show that the clients' clocks differ"
-    elif assumed or 0 < max(roundings, default=0) == clocks.declared_ns:
-        # The reader may have set the bound.
+    elif assumed or is_rounding(trace, clocks.declared_ns):
         description = ONE_CLOCK
     elif clocks.declared_ns is not None:
         description = f"clocks that differ by at most {duration(clocks.declared_ns)} (declared)"
@@ -646,4 +664,5 @@ def _client_clocks(
     else:
         description = f"{domains} clocks with unbounded skew (declared)"
     overridden = skew_ns not in (None, clocks.declared_ns or 0)
-    return TimeSource("time_ns", description, assumed, clocks.bound_ns, refuted, overridden)
+    source = TimeSource("time_ns", description, assumed, clocks.bound_ns, refuted, overridden)
+    return replace(source, has_several_sources=are_unbounded_sources(trace, clients, skew_ns))

@@ -81,6 +81,7 @@ def _clocks(execution: Execution, violation: Violation) -> str:
         real_time.column != "time_ns"
         or not (real_time.skew_ns or real_time.assumed)
         or real_time.refuted
+        or real_time.has_several_sources
     ):
         return ""
     searched = SKEW_FACTS & violation.facts.keys()

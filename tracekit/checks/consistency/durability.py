@@ -155,11 +155,14 @@ def _final_reads(subhistories: Subhistories, budget: Budget) -> tuple[list[Broke
         which = "the read that started last"
         judged = "the last read"
     plain = f"only {judged} must see every write"
+    rests_on = [Statement(Assumed.CONVENTION, f"final reads: {which}", plain=plain)]
+    if history.operations.real_time.has_several_sources:
+        rests_on.append(history.operations.real_time.text)
     return broken, CheckResult(
         examined={"final reads": compared} if compared else {},
         reasons=tuple(reasons),
         tried=tuple(tried),
-        rests_on=(Statement(Assumed.CONVENTION, f"final reads: {which}", plain=plain),),
+        rests_on=tuple(rests_on),
     )
 
 

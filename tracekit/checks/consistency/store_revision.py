@@ -16,7 +16,7 @@ from tracekit.checks.rules.check import check
 from tracekit.checks.rules.incomplete import account_for_events
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import Outcome
-from tracekit.results import CheckResult, Violation
+from tracekit.results import ORDERINGS, CheckResult, Violation
 
 
 def _applies(execution: Execution) -> bool:
@@ -82,7 +82,10 @@ def revisions(execution: Execution, options: Options) -> CheckResult:
         )
         anomaly = "revision-decreased" if later < earlier else "revision-reused"
         ties = [(first, second, BEFORE)] if is_ordered else []
-        return history.violation(anomaly, summary, second, [first], ties, history.facts(second))
+        facts = history.facts(second)
+        if operations.real_time.has_several_sources and later < earlier:
+            facts[ORDERINGS] = operations.orderings(np.array([first]), np.array([second]))
+        return history.violation(anomaly, summary, second, [first], ties, facts)
 
     conflicts = execution.derive(find_conflicts)
     reasons = execution.derive(doubts_of).reasons

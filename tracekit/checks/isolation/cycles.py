@@ -55,11 +55,13 @@ class Cycle:
 
     grounds: the edges from which its inferred edges follow.
     evident: whether no edge is inferred.
+    is_justified: whether the grounds cover all inferred edges.
     """
 
     edges: Edges
     grounds: Edges
     evident: bool
+    is_justified: bool = False
 
 
 def has_phantom(versions: Versions, cycle: Edges) -> bool:
@@ -241,7 +243,8 @@ def _justify(txns: Transactions, decision: Decision, cycle: Int64) -> Cycle:
         inferred += [
             other for other in path.tolist() if other >= decision.inferred and other not in inferred
         ]
-    return Cycle(shown, grounds[~grounds.among(shown, "tail", "head", "kind")], evident)
+    grounds = grounds[~grounds.among(shown, "tail", "head", "kind")]
+    return Cycle(shown, grounds, evident, is_justified=len(inferred) <= MAX_JUSTIFIED_EDGES)
 
 
 def _justification(txns: Transactions, decision: Decision, edge: int) -> Int64:

@@ -17,7 +17,7 @@ from tracekit.checks.isolation.relations import NONE, Edges, Kind
 from tracekit.checks.isolation.transactions import F, Transactions
 from tracekit.checks.isolation.versions import Versions
 from tracekit.checks.rules import witness
-from tracekit.results import Violation
+from tracekit.results import ORDERINGS, Violation
 
 Ties = dict[tuple[int, int, Statement], dict[str, Any]]
 """The edges of a witness, each with what the picture needs to draw it."""
@@ -272,6 +272,11 @@ def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation
     facts: dict[str, Any] = {"pattern": pattern, "length": len(ring)}
     if cycle.evident:
         facts["rules_out"] = ruled_out(kind)
+    operations = txns.execution.operations
+    is_proof = cycle.is_justified and not is_guessed and not versions.is_ordered_by_time
+    if operations.real_time.has_several_sources and is_proof:
+        timed = all_edges[all_edges.kind == Kind.REALTIME]
+        facts[ORDERINGS] = operations.orderings(timed.tail, timed.head)
     shown = Cycle(ring, grounds, cycle.evident)
     return builder.violation(anomaly, " ".join(sentences), facts, shown)
 

@@ -83,8 +83,9 @@ def _why_undecided(versions: Versions, level: Level, decision: Decision) -> tupl
 
 def _list_assumptions(versions: Versions, level: Level, is_violated: bool) -> tuple[Statement, ...]:
     assumptions = []
-    if level.real_time:
-        assumptions.append(versions.txns.execution.operations.real_time.text)
+    real_time = versions.txns.execution.operations.real_time
+    if level.real_time or (versions.is_ordered_by_time and real_time.has_several_sources):
+        assumptions.append(real_time.text)
     for assumption in versions.assumes:
         # A violation that remains with the most lenient initial values needs no other reading.
         if is_violated and isinstance(assumption, Guess):

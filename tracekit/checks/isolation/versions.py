@@ -72,6 +72,7 @@ class Versions:
     order: what is known about the version order at every level.
     initial: the initial values of the registers.
     one_of, not_returned: see `Scans`.
+    is_ordered_by_time: whether the model's `keys` option takes the order of writes from real time.
     levels: the model's option that says who defines the weak levels.
     anomalies: what is wrong in every order, by name.
     assumes: the assumptions that verdicts rest on.
@@ -86,6 +87,7 @@ class Versions:
         settings = choice.settings if choice else {}
         self.txns = txns
         self.skew = history.skew
+        self.is_ordered_by_time = settings.get("keys") == "linearizable"
         self.levels = settings.get("levels", "")
         steps = self._simplify_steps()
         self.assumes = [choice.text] if choice and choice.initial else []

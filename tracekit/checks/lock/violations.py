@@ -127,7 +127,7 @@ def describe_grant_out_of_order(holdings: Holdings, grants: Numbered) -> Violati
     first, second = (locks.names[holder] for holder in grants.holder)
     larger, smaller = grants.number
     lock = locks.lock_name(first_at)
-    skew = holdings.time.excuse((first_at, second_at))
+    skew = holdings.time.excuse(grants.at[:1], grants.at[1:])
     return lock_violation(
         locks,
         "granted-out-of-order",
@@ -176,7 +176,7 @@ def describe_stale_write(holdings: Holdings, writes: Numbered) -> Violation:
 def _token_violation(holdings: Holdings, anomaly: str, summary: str, pair: Numbered) -> Violation:
     locks = holdings.locks
     previous_token, token = pair.number
-    skew = holdings.time.excuse((pair.at[0], pair.at[1]))
+    skew = holdings.time.excuse(pair.at[:1], pair.at[1:])
     return lock_violation(
         locks,
         anomaly,

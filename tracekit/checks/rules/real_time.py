@@ -1,5 +1,7 @@
 """Which of two events of a timeline certainly came first in real time."""
 
+from typing import Any
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, unique
@@ -7,7 +9,13 @@ from tracekit.base.words import duration
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.order.physical_clocks.offsets import UNBOUNDED, Offsets, offsets_of
-from tracekit.order.physical_clocks.shared_clock import MAX_READING, Basis, Clocks, compare_clocks
+from tracekit.order.physical_clocks.shared_clock import (
+    MAX_READING,
+    Basis,
+    Clocks,
+    are_unbounded_sources,
+    compare_clocks,
+)
 from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
 from tracekit.order.physical_clocks.sources import (
     BY_INDEX,
@@ -15,8 +23,10 @@ from tracekit.order.physical_clocks.sources import (
     BY_SIMULATOR,
     ONE_CLOCK,
     ONLY_MESSAGES,
+    across_sources,
 )
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS, has_file_order
+from tracekit.results import ORDERINGS
 
 BY_MESSAGES = (
     "clock offsets estimated from messages, assuming no drift or jumps (some messages are stamped "
@@ -44,6 +54,7 @@ class RealTime:
     skew: how far the clocks of two processes may differ.
     assumed: whether the processes are assumed to share one clock because nothing is declared.
     total: whether one total order of all events decides, rather than several clocks.
+    has_several_sources: whether the times may be offset by amounts that nobody declared.
     text: the assumption that says where the order comes from.
     """
 
@@ -85,6 +96,11 @@ class RealTime:
             source = about_clocks or ONLY_MESSAGES
 
         self.text = ONE_CLOCK if self.assumed and not self.total else source
+        self.has_several_sources = self.clock == "time_ns" and are_unbounded_sources(
+            timeline.trace, unique(timeline.process[at]), timeline.execution.options.skew_ns
+        )
+        if self.has_several_sources and not self.total:
+            self.text = across_sources(self.text)
 
     def _compare_clocks(self, at: Int64) -> str:
         """Sets how far the processes' clocks may differ, and returns that in words."""
@@ -96,14 +112,14 @@ class RealTime:
             timeline.trace, processes, skew_ns, lambda: execution.happens_before
         )
         self.skew = clocks.skew
-        self.assumed = clocks.basis is Basis.ASSUMED and not skew_ns
+        self.assumed = clocks.basis is Basis.ASSUMED and skew_ns is None
 
         # Messages in other parts may contradict the offsets that those of one part allow.
         if clocks.basis is Basis.REFUTED and not timeline.by_column:
             self._offsets = offsets_of(execution.happens_before)
         if self._offsets is not None:
             return BY_MESSAGES
-        return _describe(clocks, unique(timeline.process[at]), bool(skew_ns))
+        return _describe(clocks, unique(timeline.process[at]), skew_ns is not None)
 
     def before(self, first: Int64, second: Int64) -> Bool:
         """Whether each event in `first` certainly came before its partner in `second`.
@@ -152,21 +168,25 @@ class RealTime:
         come = (until >= 0) & ((until == at) | self.before(until, at))
         return np.where(come, YES, np.where((since == at) | self.before(at, since), NO, MAYBE))
 
-    def excuse(self, *pairs: tuple[int, int]) -> dict[str, int]:
-        """The smallest skew that could reverse one of some pairs of events, as a violation's fact.
+    def excuse(self, first: Int64, second: Int64, readings: Int64 | None = None) -> dict[str, Any]:
+        """The facts of a violation that needs each event in `first` to precede its partner.
 
-        It is empty unless their order rests on the assumption of one shared clock.
+        With several sources these are the `ORDERINGS`, and with one the smallest skew that could
+        reverse a pair. There are none unless the order rests on the assumption of one clock.
+
+        readings: the times to use for `second`, such as those at which their leases run out.
         """
-        first, second = np.array(pairs, np.int64).reshape(-1, 2).T
-        rows = self.timeline.rows
-        gaps = self.reading[second] - self.reading[first]
-        gaps = gaps[
-            ~self.timeline.execution.happens_before.surely_precedes(rows[first], rows[second])
-            & (gaps > 0)
-        ]
-        if self.assumed and not self.total and len(gaps):
-            return {"excused_by_skew_ns": int(gaps.min())}
-        return {}
+        if not self.assumed or self.total:
+            return {}
+        earlier, later = self.timeline.rows[first], self.timeline.rows[second]
+        gaps = (self.reading[second] if readings is None else readings) - self.reading[first]
+        is_causal = self.timeline.execution.happens_before.surely_precedes(earlier, later)
+        is_same_process = self.timeline.process[first] == self.timeline.process[second]
+        by_clocks = ~is_causal & ~is_same_process & (gaps > 0)
+
+        if self.has_several_sources:
+            return {ORDERINGS: np.column_stack([earlier, later, gaps])[by_clocks].tolist()}
+        return {"excused_by_skew_ns": int(gaps[by_clocks].min())} if by_clocks.any() else {}
 
     def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:
         """Whether each time on a process's clock had been reached at the corresponding event."""

@@ -9,10 +9,15 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, lacks_year
 
 MAX_OFFSET_NS = 500_000_000
 """How far two clocks may differ, unless the run shows that they are not set to the same time."""
+ACROSS_SOURCES = "across_sources"
+"""The fact of a result's assumption about real time, if the check compared several sources."""
+
+FIRST_MINUTE_NS = 60 * 10**9
+FIRST_YEAR_NS = 365 * 24 * 60 * FIRST_MINUTE_NS
 
 
 @immutable
@@ -41,3 +46,15 @@ def count_sources(trace: Trace, processes: Int64) -> int:
     if not trace.run.sources:
         return 1
     return len(unique(Sources.of(trace).of_process[processes]))
+
+
+def are_uptimes(trace: Trace) -> bool:
+    """Whether some times count from the start of a program or a machine, and not from a date.
+
+    Times of day are just as small, so they count as uptimes only if they begin at midnight.
+    """
+    time = trace.whole.get("time_ns")
+    if time is None or not time.filled.any():
+        return False
+    earliest = int(time.array[time.filled].min())
+    return earliest < (FIRST_MINUTE_NS if lacks_year(trace) else FIRST_YEAR_NS)

@@ -9,7 +9,8 @@ first. The first rule that applies decides:
 2. The run declares a bound, or says which processes share a clock.
 3. Messages prove that the clocks differ. Then only the messages bound the difference
    (`tracekit.order.physical_clocks.offsets`).
-4. Otherwise the processes are assumed to share one clock.
+4. Otherwise the times are compared as they were recorded. If they come from several sources,
+   `tracekit.checks.offsets` then asks whether offsets between those explain a violation.
 
 On one clock, an effect never has an earlier timestamp than its cause. So a single such pair proves
 a difference. The proof may pass through other processes, whose own clocks do not matter::
@@ -35,8 +36,10 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import facts_of
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
+from tracekit.order.physical_clocks.clock_sources import count_sources
 from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -114,6 +117,21 @@ def compare_clocks(
     ):
         return Clocks(Basis.REFUTED, skew, None, None)
     return Clocks(Basis.ASSUMED, Skew.uniform(trace, 0), 0, None)
+
+
+def are_unbounded_sources(trace: Trace, processes: Int64, asked_ns: int | None) -> bool:
+    """Whether these processes' times have several sources, and nobody has described their clocks."""
+    if asked_ns is not None or count_sources(trace, processes) < 2:
+        return False
+    skew = Skew.declared(trace)
+    has_own_clock = any(trace.processes[code] in trace.run.clocks for code in processes)
+    return not has_own_clock and (skew.common == UNDECLARED or is_rounding(trace, skew.common))
+
+
+def is_rounding(trace: Trace, bound_ns: int | None) -> bool:
+    """Whether a bound only covers the error of times that a reader has computed."""
+    errors = (facts_of(phrase).get("error_ns", 0) for phrase in trace.inferred)
+    return bool(0 < max(errors, default=0) == bound_ns)
 
 
 def _largest_declared(skew: Skew, processes: Int64) -> int | None:

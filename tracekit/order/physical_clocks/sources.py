@@ -1,6 +1,9 @@
 """The assumptions about what orders events in real time, which many checks share."""
 
+from copy import copy
+
 from tracekit.base.statements import Assumed, Key, Statement, facts_of
+from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES
 from tracekit.trace.provenance.guesses import IN_LINE_ORDER, Guess
 
 BY_INDEX = Statement(
@@ -32,6 +35,15 @@ ONLY_MESSAGES = Statement(
     plain="only messages show the order of events",
     routine=True,
 )
+
+
+def across_sources(assumption: str) -> Statement:
+    """Marks an assumption about real time as that of a check which compared several sources."""
+    if not isinstance(assumption, Statement):
+        assumption = Statement(Assumed.REAL_TIME, assumption)
+    marked = copy(assumption)
+    marked.facts = {**marked.facts, ACROSS_SOURCES: True}
+    return marked
 
 
 def assume_order(subject: str, source: str) -> Statement:

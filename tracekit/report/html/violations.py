@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from tracekit.analysis.causes import explain
+from tracekit.checks.offsets.judging import allow_for_offsets
 from tracekit.execution import Execution
 from tracekit.registry import find_check
 from tracekit.results import CheckResult, Violation
@@ -54,7 +55,7 @@ def _find_more(check: CheckResult, execution: Execution) -> list[Violation]:
     """The violations that a second run of a check adds, if it agrees with the first."""
     rule = find_check(check.check)
     assert rule is not None, "monitors are not run again"
-    again = rule.run(execution, execution.options)
+    again = allow_for_offsets(rule.run, execution, execution.options)
     more = list(again.violations)
     for known in check.violations:
         # A witness may be shorter now, if the analysis had no allowance left to minimize it.

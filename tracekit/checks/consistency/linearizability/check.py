@@ -52,7 +52,7 @@ from tracekit.checks.consistency.linearizability import readings, skewed
 from tracekit.checks.consistency.linearizability.picture import operations_around
 from tracekit.checks.consistency.linearizability.readings import Judgement
 from tracekit.checks.consistency.missing_starts import BY_CLIENT_ORDER, judge_with_any_starts
-from tracekit.checks.consistency.subhistories import Subhistories, of_keys, split_by_key
+from tracekit.checks.consistency.subhistories import Subhistories, of_keys, single_key, split_by_key
 from tracekit.execution import Budget, Execution, Interrupted, Options
 from tracekit.history.models import ANY, has_known_call, why_none
 from tracekit.history.models.responses import UNMAP_RESULTS
@@ -60,6 +60,7 @@ from tracekit.history.operations import MISMATCH, Operations, Outcome, out_of_tu
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.schema import Kind
+lazy from tracekit.checks.consistency.linearizability.orderings import with_orderings
 
 MAX_LISTED = 20
 """How many undecided keys are described."""
@@ -443,10 +444,11 @@ def _violations(
                 picture = _draw(judgement.at(key), key, violation, budget)
 
         skew_facts = {}
-        if skew is not None:
+        if skew is not None and not operations.real_time.has_several_sources:
             with skews.next() as budget:
                 skew_facts = skewed.find_excusing_skew(judgement.at(key), key, skew, budget)
-        firsts[key] = replace(violation, facts={**violation.facts, **skew_facts}, moment=picture)
+        violation = replace(violation, facts={**violation.facts, **skew_facts}, moment=picture)
+        firsts[key] = _with_orderings(judgement, key, violation)
 
     repeats = (
         _list_repeats(judgement, findings, firsts, options.listed - len(firsts))
@@ -454,6 +456,13 @@ def _violations(
         else []
     )
     return (*firsts.values(), *repeats)
+
+
+def _with_orderings(judgement: Judgement, key: int, violation: Violation) -> Violation:
+    real_time = judgement.subhistories.history.operations.real_time
+    if not real_time.has_several_sources or real_time.refuted:
+        return violation
+    return with_orderings(violation, single_key(judgement.at(key), key))
 
 
 def _list_repeats(
@@ -473,7 +482,7 @@ def _list_repeats(
                 if picture_budget.left > 0
                 else None
             )
-            repeats.append(replace(violation, moment=picture))
+            repeats.append(_with_orderings(judgement, key, replace(violation, moment=picture)))
     return sorted(
         repeats, key=lambda violation: history.operations.end[_find_culprit(history, violation)]
     )

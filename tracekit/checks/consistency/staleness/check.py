@@ -25,7 +25,7 @@ from tracekit.checks.consistency.session_history import (
 )
 from tracekit.checks.consistency.staleness.measure import Staleness, staleness_of
 from tracekit.execution import Execution, Options
-from tracekit.results import CheckResult, Violation
+from tracekit.results import ORDERINGS, CheckResult, Violation
 
 VERSIONS = "staleness_versions"
 TIME = "staleness_ns"
@@ -224,5 +224,15 @@ def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violatio
         first = operation_of[staleness.done_by[source]]
         ties += [(first, newer, BEFORE), (operation_of[source], read, READS_FROM)]
         ties += [(operation_of[source], first, READS_FROM)] if first != operation_of[source] else []
-    facts = {"versions_behind": versions, "time_behind_ns": behind if behind >= 0 else None}
+    facts: dict[str, Any] = {
+        "versions_behind": versions,
+        "time_behind_ns": behind if behind >= 0 else None,
+    }
+    # The witness shows only one of the writes that were missed.
+    most_ns = 0 if bounds.get(VERSIONS) == 0 else bounds.get(TIME, behind)
+    operations = history.operations
+    if operations.real_time.has_several_sources and behind > most_ns:
+        facts[ORDERINGS] = operations.orderings(np.array([proof]), np.array([read]), most_ns)
+        if source >= 0:
+            facts[ORDERINGS] += operations.orderings(np.array([first]), np.array([newer]))
     return history.tied("read-too-stale", text, ties, history.facts(read) | facts)

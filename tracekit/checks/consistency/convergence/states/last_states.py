@@ -25,7 +25,7 @@ from tracekit.checks.rules.incomplete import Scope
 from tracekit.checks.rules.picture_table import MAX_SIZE, PictureTable
 from tracekit.checks.rules.rule import Finding, judge_finding
 from tracekit.execution import Execution
-from tracekit.order.physical_clocks.sources import ONE_CLOCK
+from tracekit.order.physical_clocks.sources import ONE_CLOCK, across_sources
 from tracekit.results import CheckResult, Verdict, Violation
 
 SCOPE = Scope("replica", ("replica.digest", "replica.value"))
@@ -327,6 +327,7 @@ class _Comparison:
     def _assumptions(self) -> Iterator[Statement]:
         yield assume_quiescence(self.settling.settle, "state")
         if self.settling.time is not None and self.settling.real_time.assumed:
-            yield ONE_CLOCK
+            is_offset = self.settling.real_time.has_several_sources
+            yield across_sources(ONE_CLOCK) if is_offset else ONE_CLOCK
         if (self.holders < len(self.members)).any():
             yield Statement(Assumed.MEMBERS, "every replica holds every key (assumed)")

@@ -1,0 +1,90 @@
+"""Says what the offsets between clocks have to do with a verdict."""
+
+from dataclasses import replace
+
+from tracekit.base.statements import Assumed, Statement, Why, facts_of
+from tracekit.base.words import count, duration, listed
+from tracekit.checks.consistency.doubts import suspend
+from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES
+from tracekit.order.physical_clocks.offset_search import DRIFT_PPM, Conflict, Lead
+from tracekit.results import CheckResult, Violation
+from tracekit.trace.trace import Trace
+
+DECLARE = "--skew 0 if all times come from one clock, or else a bound such as --skew 1ms"
+
+
+def doubt_uptimes(result: CheckResult) -> CheckResult:
+    """Withdraws a pass that compared the uptimes of several sources."""
+    why = _clocks_differ(
+        "the times are not dates, so each log may count from its own start, "
+        "and times from different logs cannot be compared"
+    )
+    steps = ("--skew 0 if all logs count from the same moment", "log dates and times of day")
+    return replace(result, reasons=(why,), tried=steps, certificate=None)
+
+
+def excuse(result: CheckResult, suspect: Violation, lead: Lead, trace: Trace) -> CheckResult:
+    """Withdraws violations that offsets explain, and names the largest lead that this takes."""
+    sentence = f"But the run may be correct if {_describe(lead, trace, 'was')}."
+    return suspend(replace(result, violations=(suspect,)), _clocks_differ(sentence), (DECLARE,))
+
+
+def give_up(result: CheckResult) -> CheckResult:
+    """Withdraws violations that offsets may or may not explain."""
+    sentence = "But the times come from several clocks, whose differences may explain it."
+    return suspend(result, _clocks_differ(sentence), (DECLARE,))
+
+
+def explain(violation: Violation, conflict: Conflict, trace: Trace, limit: int | None) -> Violation:
+    """Adds the reason why no offsets explain a violation together with the rest of the run."""
+    if not conflict.leads:
+        return violation
+    clauses = [
+        f"{_describe(lead, trace, 'to be')} ({trace.place(lead.behind)} and {trace.place(lead.ahead)})"
+        for lead in sorted(conflict.leads, key=lambda lead: -lead.ns)
+    ]
+    if conflict.is_cycle:
+        end = "No offsets give both" if len(clauses) == 2 else "No offsets give all of these"
+    else:
+        end = f"Clocks are assumed to differ by at most {duration(limit or 0)}"
+    has_others = len(conflict.demands) > len(conflict.leads)
+    need = "One way to explain the run needs" if has_others else "A correct run needs"
+    others = ", and the other ways fail too" if has_others else ""
+    proof = f"Clock skew cannot explain it. {need} {listed(clauses)}. {end}{others}."
+    return replace(violation, summary=f"{violation.summary} {proof}")
+
+
+def convict(result: CheckResult, recorded: CheckResult, limit: int | None) -> CheckResult:
+    """Replaces the assumption of one clock with the weaker one that a conviction rests on."""
+    bound = "any amount" if limit is None else f"up to {duration(limit)}"
+    plain = f"each log has one clock, and clocks differ by {bound}"
+    sentence = f"real time: {plain} and drift apart by at most {2 * DRIFT_PPM} ppm (assumed)"
+    offsets = Statement(Assumed.REAL_TIME, sentence, plain=plain)
+    rests_on = (offsets if facts_of(one).get(ACROSS_SOURCES) else one for one in result.rests_on)
+
+    remark = result.remark
+    if recorded.violations_total > result.violations_total:
+        total = f"{count(recorded.violations_total, 'violation')} if the clocks agree"
+        remark = "; ".join(filter(None, (total, remark)))
+    return replace(result, rests_on=tuple(rests_on), remark=remark)
+
+
+def _clocks_differ(sentence: str) -> Statement:
+    # The evidence is in the log, so a run cannot pass by declaring that it may lack some.
+    return Statement(Why.CLOCKS_DIFFER, sentence, excusable=False)
+
+
+def _describe(lead: Lead, trace: Trace, verb: str) -> str:
+    """Returns ``the clock of b.log was at least 9 ms ahead of that of a.log``."""
+    if lead.ns > 0:
+        amount = f"at least {duration(lead.ns)} ahead of"
+    else:
+        amount = f"at most {duration(-lead.ns)} behind"
+    ahead, behind = (_name_source(trace, row) for row in (lead.ahead, lead.behind))
+    return f"the clock of {ahead} {verb} {amount} that of {behind}"
+
+
+def _name_source(trace: Trace, row: int) -> str:
+    process = trace.processes[trace.process[row]]
+    source = trace.run.sources.get(process, "")
+    return source if source and not source.startswith("machine ") else process
