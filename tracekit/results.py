@@ -117,8 +117,8 @@ PER = "per"
 ORDERINGS = "orderings"
 """The fact of a violation that lists all that it needs from the clocks of different sources.
 
-Each entry has two rows, and the nanoseconds by which the second comes too late for the first. The
-violation remains as long as none of these differences shrinks to zero.
+Each entry names two events, and the nanoseconds by which the second comes too late for the first.
+The violation remains as long as none of these gaps closes.
 """
 SERVES = "serves the read"
 """The step of a cause that says only who responded."""

@@ -203,14 +203,6 @@ class Operations:
         """
         return _keys(self.key, len(self))
 
-    def orderings(self, earlier: Int64, later: Int64, more_than_ns: int = 0) -> list[list[int]]:
-        """The `ORDERINGS` of a violation that needs some operations to end before others start."""
-        gaps = self.start[later] - self.end[earlier] - more_than_ns - (self.real_time.skew_ns or 0)
-        rows: list[list[int]] = np.column_stack(
-            [self.completion[earlier], self.row[later], gaps]
-        ).tolist()
-        return rows
-
 
 def _keys(column: Column | None, n: int) -> tuple[Int64, list[str | int | None]]:
     if column is None or not n:

@@ -472,6 +472,10 @@ def _certain_before_gaps(
         certain = only(
             certain, [v for v in certain.violations if (v.anomaly, v.events[-1].event) in known]
         )
+    if execution.operations.real_time.has_several_sources:
+        # With other offsets, calls after the cut may matter, so keep the whole run's witnesses.
+        culprits = {violation.culprit for violation in certain.violations}
+        return only(result, [one for one in result.violations if one.culprit in culprits])
     return certain
 
 

@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 from tracekit.base.arrays import Bool, Int32, Int64, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
@@ -25,6 +25,7 @@ from tracekit.history.models.choice import Chosen
 from tracekit.history.models.transactions import TRANSACTIONS
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, out_of_turn
 from tracekit.history.sessions import READS
+from tracekit.order.physical_clocks.clock_sources import Ordering, name_orderings
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, ListColumn
 
@@ -289,6 +290,14 @@ class History:
     def did(self, operation: Operation) -> str:
         """A clause, such as ``c1 wrote 3 to x``."""
         return f"{self.who(operation)} {self.does(operation, past=True)}"
+
+    def orderings(self, earlier: ArrayLike, later: ArrayLike, over_ns: int = 0) -> list[Ordering]:
+        """The `ORDERINGS` of a violation that needs some operations to end before others start."""
+        operations = self.operations
+        earlier, later = np.atleast_1d(earlier, later)
+        gaps = operations.start[later] - operations.end[earlier] - over_ns - (self.skew or 0)
+        rows = operations.completion[earlier], operations.row[later]
+        return name_orderings(self.execution.trace, *rows, gaps)
 
     def facts(self, operation: Operation) -> dict[str, object]:
         """The key and the client of the operation that violates a rule."""

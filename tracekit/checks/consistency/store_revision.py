@@ -84,7 +84,7 @@ def revisions(execution: Execution, options: Options) -> CheckResult:
         ties = [(first, second, BEFORE)] if is_ordered else []
         facts = history.facts(second)
         if operations.real_time.has_several_sources and later < earlier:
-            facts[ORDERINGS] = operations.orderings(np.array([first]), np.array([second]))
+            facts[ORDERINGS] = history.orderings(first, second)
         return history.violation(anomaly, summary, second, [first], ties, facts)
 
     conflicts = execution.derive(find_conflicts)

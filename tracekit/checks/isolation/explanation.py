@@ -11,6 +11,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, concat, isin, order_by, unique
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import count, listed
+from tracekit.checks.consistency.history import history_of
 from tracekit.checks.consistency.ladder import ruled_out
 from tracekit.checks.isolation.cycles import Cycle, has_phantom, kind_of
 from tracekit.checks.isolation.relations import NONE, Edges, Kind
@@ -272,11 +273,11 @@ def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation
     facts: dict[str, Any] = {"pattern": pattern, "length": len(ring)}
     if cycle.evident:
         facts["rules_out"] = ruled_out(kind)
-    operations = txns.execution.operations
+    history = txns.execution.derive(history_of)
     is_proof = cycle.is_justified and not is_guessed and not versions.is_ordered_by_time
-    if operations.real_time.has_several_sources and is_proof:
+    if history.operations.real_time.has_several_sources and is_proof:
         timed = all_edges[all_edges.kind == Kind.REALTIME]
-        facts[ORDERINGS] = operations.orderings(timed.tail, timed.head)
+        facts[ORDERINGS] = history.orderings(timed.tail, timed.head)
     shown = Cycle(ring, grounds, cycle.evident)
     return builder.violation(anomaly, " ".join(sentences), facts, shown)
 

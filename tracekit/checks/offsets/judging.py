@@ -15,9 +15,10 @@ decides: a violation stands if it remains although any two sources' times may di
 Start with `allow_for_offsets`.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 
 import numpy as np
 
@@ -26,6 +27,7 @@ from tracekit.base.statements import facts_of
 from tracekit.checks.consistency.effort import Allowance
 from tracekit.checks.offsets import wording
 from tracekit.checks.offsets.bounds import (
+    EFFECT_BEFORE_CAUSE,
     demands_of_messages,
     limit_offsets,
     messages_refute_one_clock,
@@ -108,6 +110,7 @@ class _Trial:
             limit_ns=limit_offsets(execution, recorded.violations),
             tick_ns=measure_precision(time.array[time.filled]),
         )
+        self._row = cache(trace.row)
         self.demands: dict[Demand, None] = {}
         self.witnesses: dict[Demand, Violation] = {}
         self.explanation: Lead | None = None
@@ -181,38 +184,30 @@ class _Trial:
         with counting_budgets() as searches:
             result = self.judge(shifted, options)
         budget.take(STEPS_PER_EVENT * len(trace) + sum(search.steps for search in searches))
-        if limit_offsets(self.execution, filter(self._is_as_recorded, result.violations)) is None:
-            self.search.limit_ns = None
         return result
 
-    def _add_demands(self, violations: Iterable[Violation], offsets: Int64) -> None:
-        """Adds the demands of violations that were found on times corrected by some offsets."""
-        source = self.search.source
-        for violation in violations:
-            if ORDERINGS not in violation.facts:
-                continue
-            leads = [
-                Lead(later, earlier, gap_ns + int(offsets[later] - offsets[earlier]))
-                for earlier, later, gap_ns in violation.facts[ORDERINGS]
-                if source[earlier] != source[later]
-            ]
-            demand = self._weakest(leads)
-            self.demands[demand] = None
-            self.witnesses.setdefault(demand, violation)
+    def _demand_of(self, violation: Violation, offsets: Int64) -> Demand:
+        """Returns the demand of a violation that was found on times corrected by some offsets."""
+        leads = []
+        for earlier, later, gap_ns in violation.facts[ORDERINGS]:
+            ahead, behind = self._row(later), self._row(earlier)
+            leads.append(Lead(ahead, behind, gap_ns + int(offsets[ahead] - offsets[behind])))
 
-    def _weakest(self, leads: Iterable[Lead]) -> Demand:
-        """Leaves out each lead that implies another, since it offers no other way out."""
-        kept: list[Lead] = []
+        # A lead that implies another offers no other way out.
+        weakest: list[Lead] = []
         for lead in sorted(leads, key=lambda lead: lead.ns):
-            if not any(self.search.implies(lead, weaker) for weaker in kept):
-                kept.append(lead)
-        return tuple(kept)
+            if not any(self.search.implies(lead, weaker) for weaker in weakest):
+                weakest.append(lead)
+        return tuple(weakest)
 
-    def _is_as_recorded(self, violation: Violation) -> bool:
-        """Whether the recorded times show a violation that was found on corrected ones."""
-        orderings = violation.facts.get(ORDERINGS, [(0, 0, 0)])
-        time = self.search.time
-        return all(time[earlier] < time[later] for earlier, later, _ in orderings)
+    def _add_demands(self, violations: Iterable[Violation], offsets: Int64) -> None:
+        for violation in violations:
+            if ORDERINGS in violation.facts:
+                demand = self._demand_of(violation, offsets)
+                self.demands[demand] = None
+                self.witnesses.setdefault(demand, violation)
+                if violation.anomaly in EFFECT_BEFORE_CAUSE and _is_as_recorded(demand):
+                    self.search.limit_ns = None
 
     def _largest_lead(self, offsets: Int64) -> Lead | None:
         """Returns the largest of the leads by which some offsets meet the witnesses' demands."""
@@ -228,32 +223,38 @@ class _Trial:
         """Reports the violations that are certain by themselves, or else those in the conflict."""
         limit_ns = self.search.limit_ns
         trace = self.execution.trace
-        as_found = {violation.culprit: violation for violation in self.recorded.violations}
-        certain = [one for one in self.recorded.violations if self._is_certain(one)]
+        certain = [
+            wording.explain_alone(violation, demand, trace)
+            for violation, demand in self._recorded_demands()
+            if all(map(self._exceeds_limit, demand))
+        ]
+        result = replace(self.recorded, violations=tuple(certain))
         if len(certain) == len(self.recorded.violations):
-            return wording.convict(self.recorded, self.recorded, limit_ns)
+            return wording.convict(result, self.recorded, limit_ns)
 
         if not certain:
             needed = [demand for demand in self.witnesses if demand in conflict.demands]
             # A witness that only corrected times show would contradict the lines that it quotes.
-            recorded = [demand for demand in needed if all(lead.ns > 0 for lead in demand)]
-            first, *others = (self.witnesses[demand] for demand in recorded or needed)
-            same = as_found.get(first.culprit, first)
-            first = same if same.events == first.events else first
-            certain = [wording.explain(first, conflict, trace, limit_ns), *others]
-        result = replace(self.recorded, violations=tuple(certain), violations_total=len(certain))
+            shown = list(filter(_is_as_recorded, needed)) or needed
+            first, *others = (self.witnesses[demand] for demand in shown)
+            certain = [wording.explain(first, shown[0], conflict, trace), *others]
+        result = replace(result, violations=tuple(certain), violations_total=len(certain))
         return wording.convict(result, self.recorded, limit_ns)
 
-    def _is_certain(self, violation: Violation) -> bool:
-        """Whether no offsets within the limit can remove a violation of the recorded times."""
-        if ORDERINGS not in violation.facts:
-            return False
-        search = self.search
-        return all(
-            search.source[earlier] == search.source[later]
-            or (search.limit_ns is not None and gap_ns - search.tick_ns > search.limit_ns)
-            for earlier, later, gap_ns in violation.facts[ORDERINGS]
-        )
+    def _recorded_demands(self) -> Iterator[tuple[Violation, Demand]]:
+        no_offsets = np.zeros_like(self.search.time)
+        for violation in self.recorded.violations:
+            if ORDERINGS in violation.facts:
+                yield violation, self._demand_of(violation, no_offsets)
+
+    def _exceeds_limit(self, lead: Lead) -> bool:
+        limit_ns = self.search.limit_ns
+        return limit_ns is not None and lead.ns - self.search.tick_ns > limit_ns
+
+
+def _is_as_recorded(demand: Demand) -> bool:
+    """Whether the recorded times, too, show the violation that makes a demand."""
+    return all(lead.ns > 0 for lead in demand)
 
 
 def _keep_apart(trace: Trace, limit_ns: int | None) -> Trace:
@@ -267,7 +268,7 @@ def _keep_apart(trace: Trace, limit_ns: int | None) -> Trace:
 
 
 def _without_orderings(result: CheckResult) -> CheckResult:
-    """Drops the `ORDERINGS`, whose rows mean nothing outside the execution."""
+    """Drops the `ORDERINGS`, which have served their purpose."""
     if not any(ORDERINGS in one.facts for one in (*result.violations, *result.suspected)):
         return result
 

@@ -5,8 +5,8 @@ from dataclasses import replace
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.doubts import suspend
-from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES
-from tracekit.order.physical_clocks.offset_search import DRIFT_PPM, Conflict, Lead
+from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES, MAX_OFFSET_NS
+from tracekit.order.physical_clocks.offset_search import DRIFT_PPM, Conflict, Demand, Lead
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.trace import Trace
 
@@ -25,7 +25,7 @@ def doubt_uptimes(result: CheckResult) -> CheckResult:
 
 def excuse(result: CheckResult, suspect: Violation, lead: Lead, trace: Trace) -> CheckResult:
     """Withdraws violations that offsets explain, and names the largest lead that this takes."""
-    sentence = f"But the run may be correct if {_describe(lead, trace, 'was')}."
+    sentence = f"But the run may be correct if {_describe(lead, trace)}."
     return suspend(replace(result, violations=(suspect,)), _clocks_differ(sentence), (DECLARE,))
 
 
@@ -35,23 +35,35 @@ def give_up(result: CheckResult) -> CheckResult:
     return suspend(result, _clocks_differ(sentence), (DECLARE,))
 
 
-def explain(violation: Violation, conflict: Conflict, trace: Trace, limit: int | None) -> Violation:
-    """Adds the reason why no offsets explain a violation together with the rest of the run."""
+def explain_alone(violation: Violation, demand: Demand, trace: Trace) -> Violation:
+    """Says how wrong a clock would have to be, for a violation that is beyond the limit."""
+    if not demand:
+        return violation
+    return _add_note(violation, f"Clock skew explains it only if {_describe(demand[0], trace)}.")
+
+
+def explain(violation: Violation, demand: Demand, conflict: Conflict, trace: Trace) -> Violation:
+    """Says why no offsets explain a violation together with the rest of the run."""
     if not conflict.leads:
         return violation
+    first, *others = sorted(conflict.leads, key=lambda lead: (lead not in demand, -lead.ns))
     clauses = [
-        f"{_describe(lead, trace, 'to be')} ({trace.place(lead.behind)} and {trace.place(lead.ahead)})"
-        for lead in sorted(conflict.leads, key=lambda lead: -lead.ns)
+        f"{trace.place(lead.ahead)} fits only if {_describe(lead, trace)}" for lead in others
     ]
-    if conflict.is_cycle:
-        end = "No offsets give both" if len(clauses) == 2 else "No offsets give all of these"
-    else:
-        end = f"Clocks are assumed to differ by at most {duration(limit or 0)}"
-    has_others = len(conflict.demands) > len(conflict.leads)
-    need = "One way to explain the run needs" if has_others else "A correct run needs"
-    others = ", and the other ways fail too" if has_others else ""
-    proof = f"Clock skew cannot explain it. {need} {listed(clauses)}. {end}{others}."
-    return replace(violation, summary=f"{violation.summary} {proof}")
+    if not conflict.is_cycle:
+        clauses.append(f"clocks are assumed to differ by at most {duration(MAX_OFFSET_NS)}")
+    subject = "It" if first in demand else trace.place(first.ahead)
+    note = (
+        f"Clock skew cannot explain the run. {subject} would fit if {_describe(first, trace)}, "
+        f"but then {listed(clauses)}."
+    )
+    if len(conflict.demands) > len(conflict.leads):
+        note += " All other offsets fail too."
+    return _add_note(violation, note)
+
+
+def _add_note(violation: Violation, note: str) -> Violation:
+    return replace(violation, unless=f"{note} {violation.unless}".rstrip())
 
 
 def convict(result: CheckResult, recorded: CheckResult, limit: int | None) -> CheckResult:
@@ -74,14 +86,14 @@ def _clocks_differ(sentence: str) -> Statement:
     return Statement(Why.CLOCKS_DIFFER, sentence, excusable=False)
 
 
-def _describe(lead: Lead, trace: Trace, verb: str) -> str:
+def _describe(lead: Lead, trace: Trace) -> str:
     """Returns ``the clock of b.log was at least 9 ms ahead of that of a.log``."""
     if lead.ns > 0:
         amount = f"at least {duration(lead.ns)} ahead of"
     else:
         amount = f"at most {duration(-lead.ns)} behind"
     ahead, behind = (_name_source(trace, row) for row in (lead.ahead, lead.behind))
-    return f"the clock of {ahead} {verb} {amount} that of {behind}"
+    return f"the clock of {ahead} was {amount} that of {behind}"
 
 
 def _name_source(trace: Trace, row: int) -> str:

@@ -8,6 +8,7 @@ from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.words import duration
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.timeline import Timeline
+from tracekit.order.physical_clocks.clock_sources import name_orderings
 from tracekit.order.physical_clocks.offsets import UNBOUNDED, Offsets, offsets_of
 from tracekit.order.physical_clocks.shared_clock import (
     MAX_READING,
@@ -185,7 +186,8 @@ class RealTime:
         by_clocks = ~is_causal & ~is_same_process & (gaps > 0)
 
         if self.has_several_sources:
-            return {ORDERINGS: np.column_stack([earlier, later, gaps])[by_clocks].tolist()}
+            pairs = earlier[by_clocks], later[by_clocks], gaps[by_clocks]
+            return {ORDERINGS: name_orderings(self.timeline.trace, *pairs)}
         return {"excused_by_skew_ns": int(gaps[by_clocks].min())} if by_clocks.any() else {}
 
     def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:

@@ -16,6 +16,9 @@ MAX_OFFSET_NS = 500_000_000
 ACROSS_SOURCES = "across_sources"
 """The fact of a result's assumption about real time, if the check compared several sources."""
 
+Ordering = tuple[str, str, int]
+"""An entry of the fact `tracekit.results.ORDERINGS`."""
+
 FIRST_MINUTE_NS = 60 * 10**9
 FIRST_YEAR_NS = 365 * 24 * 60 * FIRST_MINUTE_NS
 
@@ -46,6 +49,14 @@ def count_sources(trace: Trace, processes: Int64) -> int:
     if not trace.run.sources:
         return 1
     return len(unique(Sources.of(trace).of_process[processes]))
+
+
+def name_orderings(trace: Trace, earlier: Int64, later: Int64, gaps: Int64) -> list[Ordering]:
+    """Returns the orderings between those pairs of rows whose times have different sources."""
+    source = Sources.of(trace).of_process
+    differ = source[trace.process[earlier]] != source[trace.process[later]]
+    pairs = np.column_stack([earlier, later, gaps])[differ].tolist()
+    return [(trace.event(first), trace.event(second), gap) for first, second, gap in pairs]
 
 
 def are_uptimes(trace: Trace) -> bool:

@@ -26,7 +26,7 @@ from tracekit.checks.consistency.subhistories import (
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, COMPUTED
 from tracekit.history.operations import BEGINNING, NEVER
-from tracekit.order.physical_clocks.clock_sources import Sources
+from tracekit.order.physical_clocks.clock_sources import Ordering, Sources
 from tracekit.results import ORDERINGS, Violation
 
 MAX_WHOLE = 200
@@ -90,7 +90,7 @@ def _parts(key: Subhistories, is_shown: Bool) -> Iterator[tuple[Subhistories, Su
     yield select_entries(lenient, is_kept), select_entries(lenient, is_kept & is_needed)
 
 
-def _list_orderings(part: Subhistories) -> list[list[int]]:
+def _list_orderings(part: Subhistories) -> list[Ordering]:
     """Lists the orderings by the part's times, with the gaps that the history's times give them."""
     history = part.history
     operations = history.operations
@@ -100,9 +100,8 @@ def _list_orderings(part: Subhistories) -> list[list[int]]:
     # Of one source's operations with equal times in the part, only the nearest can bind.
     last = _first_of_each(combine_codes(source, part.actions.end), -operations.end[operation])
     first = _first_of_each(combine_codes(source, part.actions.start), operations.start[operation])
-    is_ordered = part.actions.end[last, None] < part.actions.start[first]
-    earlier, later = np.nonzero(is_ordered & (source[last, None] != source[first]))
-    return operations.orderings(operation[last[earlier]], operation[first[later]])
+    earlier, later = np.nonzero(part.actions.end[last, None] < part.actions.start[first])
+    return history.orderings(operation[last[earlier]], operation[first[later]])
 
 
 def _first_of_each(group: Int64, rank: Int64) -> Int64:

@@ -230,9 +230,8 @@ def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violatio
     }
     # The witness shows only one of the writes that were missed.
     most_ns = 0 if bounds.get(VERSIONS) == 0 else bounds.get(TIME, behind)
-    operations = history.operations
-    if operations.real_time.has_several_sources and behind > most_ns:
-        facts[ORDERINGS] = operations.orderings(np.array([proof]), np.array([read]), most_ns)
+    if history.operations.real_time.has_several_sources and behind > most_ns:
+        facts[ORDERINGS] = history.orderings(proof, read, most_ns)
         if source >= 0:
-            facts[ORDERINGS] += operations.orderings(np.array([first]), np.array([newer]))
+            facts[ORDERINGS] += history.orderings(first, newer)
     return history.tied("read-too-stale", text, ties, history.facts(read) | facts)
