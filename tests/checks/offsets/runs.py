@@ -99,3 +99,42 @@ def can_be_disjoint(calls, reach):
     end = np.array([call.end for call in calls]) + offsets
     overlap = (start[:, :, None] < end[:, None, :]) & (start[:, None, :] < end[:, :, None])
     return bool((overlap.sum(axis=(1, 2)) == len(calls)).any())
+
+
+def run_store(random, hosts="abc", threads=1, calls=100, lag=0, keys="x", values=None):
+    """Returns the calls to a store whose reads return what it held `lag` milliseconds earlier.
+
+    Reads never miss a write of their own host, so only the clocks can show the lag.
+    """
+    points = []
+    for client in (f"{host}{thread}" for host in hosts for thread in range(threads)):
+        end = 0
+        for _ in range(calls):
+            start = end + random.uniform(0.1, 3)
+            end = start + random.uniform(0.2, 1.5)
+            points.append((random.uniform(start, end), client, start, end))
+
+    history = []
+    versions = {key: [(-lag, "", None)] for key in keys}
+    for number, (point, client, start, end) in enumerate(sorted(points), 1):
+        key = random.choice(keys)
+        if random.random() < 0.3:
+            step = ("w", key, random.choice(values) if values else number)
+            versions[key].append((point, client[0], step[2]))
+        else:
+            is_visible = lambda one: one[0] <= point - lag or one[1] == client[0]  # noqa: B023, E731
+            step = ("r", key, next(filter(is_visible, reversed(versions[key])))[2])
+        history.append(Call(client, start, end, (step,)))
+    return history
+
+
+def on_clocks(calls, offsets, drift_ppm=None):
+    """Stamps each call with its host's clock."""
+
+    def stamp(time, host):
+        return time * (1 + (drift_ppm or {}).get(host, 0) / 1e6) + offsets.get(host, 0)
+
+    return [
+        call._replace(start=stamp(call.start, call.client[0]), end=stamp(call.end, call.client[0]))
+        for call in calls
+    ]

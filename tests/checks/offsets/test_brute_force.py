@@ -4,6 +4,7 @@ Times are whole milliseconds, so whole offsets are enough, and the runs are too 
 """
 
 from collections import Counter
+from functools import partial
 from random import Random
 
 import pytest
@@ -66,19 +67,20 @@ CHECKS = {
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_run_is_convicted_exactly_if_no_offsets_explain_it(kind, search):
     draw, events, can_be_correct = KINDS[kind]
+    model = "kv:initial=nil" if events is as_operation else None
+    analyze = partial(tracekit.analyze, check=CHECKS[events], model=model, complete=True)
     seen = Counter()
     for seed in search.trials(150):
         calls = draw(Random(seed))
         trace = trace_of(calls, events)
-        verdict = tracekit.analyze(trace, check=CHECKS[events], complete=True).verdict
+        verdict = analyze(trace).verdict
 
         if not can_be_correct(calls, REACH):
             assert verdict is Verdict.VIOLATED, (seed, calls)
         elif not can_be_correct(calls, 0):
             assert verdict is Verdict.UNKNOWN, (seed, calls)
         else:
-            one_clock = tracekit.analyze(trace, check=CHECKS[events], complete=True, skew=0)
-            assert verdict is one_clock.verdict is not Verdict.VIOLATED, (seed, calls)
+            assert verdict is analyze(trace, skew=0).verdict is not Verdict.VIOLATED, (seed, calls)
         seen[verdict] += 1
 
     if search.is_full:
