@@ -46,7 +46,7 @@ from tracekit.order.precedence.evidence import measure_precision
 from tracekit.results import ORDERINGS, CheckResult, Verdict, Violation
 from tracekit.trace.trace import Trace
 
-MAX_ROUNDS = 40
+MAX_ROUNDS = 60
 WITNESSES_PER_ROUND = 30
 STEPS_PER_EVENT = 10
 """What it costs to run a check again, besides its searches."""

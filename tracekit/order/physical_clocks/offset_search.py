@@ -31,8 +31,8 @@ DRIFT_PPM = 250
 """How much faster or slower than true time a clock may run, in parts per million."""
 MILLION = 1_000_000
 
-MAX_STEPS = 3_000_000
-"""The edges that one search may visit, which takes about a second."""
+MAX_STEPS = 6_000_000
+"""The edges that one search may visit, which takes a second or two."""
 STEPS_PER_TRY = 2000
 
 

@@ -29,27 +29,48 @@ from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.order.physical_clocks.clock_sources import Ordering, Sources
 from tracekit.results import ORDERINGS, Violation
 
+NEIGHBORS = 16
+"""How many operations around a witness are added to it, if it proves nothing by itself."""
 MAX_WHOLE = 200
 """A key with more operations has too many orderings to list them all."""
-BUDGET_S = 0.2
+BUDGET_S = 0.1
 
 
 def with_orderings(violation: Violation, key: Subhistories) -> Violation:
     """Adds the `ORDERINGS` to a violation of one key, if they can be found."""
     operations = key.history.operations
+    operation = key.actions.operation
     rows = [key.history.execution.trace.row(event.event) for event in violation.events]
-    is_shown = (isin(operations.invoke, rows) | isin(operations.completion, rows))[
-        key.actions.operation
-    ]
-    violated = (
-        part
-        for part, quicker in _parts(key, is_shown)
-        if methods.judge(quicker, Budget(BUDGET_S)).broken
+    is_shown = isin(operations.invoke[operation], rows) | isin(
+        operations.completion[operation], rows
     )
-    part = next(violated, key)
-    if part is key and len(is_shown) > MAX_WHOLE:
+
+    part = _violated_part(key, is_shown) or _violated_with_neighbors(key, is_shown)
+    if part is None and len(operation) > MAX_WHOLE:
         return violation
-    return replace(violation, facts={**violation.facts, ORDERINGS: _list_orderings(part)})
+    return replace(violation, facts={**violation.facts, ORDERINGS: _list_orderings(part or key)})
+
+
+def _violated_with_neighbors(key: Subhistories, is_shown: Bool) -> Subhistories | None:
+    """Adds the operations that began just before the witness ended, and keeps those it needs."""
+    start, end = key.actions.start, key.actions.end
+    earlier = np.flatnonzero(~is_shown & (start <= end[is_shown & (end != NEVER)].max(initial=0)))
+    neighbors = earlier[order_by(start[earlier])][-NEIGHBORS:]
+    is_kept = is_shown | isin(np.arange(len(start)), neighbors)
+    part = _violated_part(key, is_kept)
+    for neighbor in neighbors.tolist() if part else ():
+        is_kept[neighbor] = False
+        smaller = _violated_part(key, is_kept)
+        is_kept[neighbor] = smaller is None
+        part = smaller or part
+    return part
+
+
+def _violated_part(key: Subhistories, is_shown: Bool) -> Subhistories | None:
+    for part, quicker in _parts(key, is_shown):
+        if methods.judge(quicker, Budget(BUDGET_S)).broken:
+            return part
+    return None
 
 
 def _parts(key: Subhistories, is_shown: Bool) -> Iterator[tuple[Subhistories, Subhistories]]:
