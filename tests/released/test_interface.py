@@ -90,7 +90,7 @@ def test_keywords_override_options():
     )
     result = tracekit.analyze(execution, skew=0)
     assert result.verdict == "violated"
-    assert result.execution.options == Options(listed=3)
+    assert result.execution.options == Options(skew_ns=0, listed=3)
 
 
 @pytest.mark.parametrize(

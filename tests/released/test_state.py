@@ -160,7 +160,7 @@ def test_todays_task_depends_on_the_settings_the_horizon_and_the_mapping():
     ]
     Path("run.toml").write_text("[csv]")
     assert len({*digests, digest(from_=(ByMapping("run.toml"),))}) == 6
-    assert digest(skew=0, all=False) == digest()
+    assert digest(skew=None, all=False) == digest() != digest(skew=0.0)
     assert digest(assume={"n": 3, "f": 1}) == digest(assume={"f": 1, "n": 3})
 
 
@@ -211,3 +211,15 @@ def test_a_resumed_draft_still_doubts_what_it_may_have_misread(capsys):
     Path("run.log").write_text("".join(lines))
     code, _, errors = follow(capsys, case)
     assert code == 3 and "resuming after 400 events" in errors
+
+
+@pytest.mark.parametrize("is_named", [True, False], ids=["named", "default"])
+@pytest.mark.parametrize("name", ["9c30a57-text", max(CASES)])
+def test_a_state_from_when_skew_0_was_the_default_resumes_with_it(name, is_named, capsys):
+    case = unpack(name)
+    if not is_named:
+        move_to_the_default_path()
+    state = ["--state", "state"] if is_named else []
+    code, result, errors = follow(capsys, case, *state, "--skew", "0")
+    assert "resuming after" in errors
+    assert_uninterrupted_result(case, code, result)

@@ -1,6 +1,7 @@
 """What a pass shows is true: its orders are replayed against the oracle, and its arrows are reads."""
 
 import random
+from dataclasses import replace
 from itertools import pairwise
 
 import pandas as pd
@@ -11,6 +12,7 @@ from tests.checks.consistency import histories, many
 from tests.oracle.linearizability import explains, explains_object
 from tests.oracle.objects import OBJECTS
 from tracekit import TracekitError
+from tracekit.report.headline import caveats
 from tracekit.report.html import linearizations
 from tracekit.report.html.data import Report
 
@@ -246,3 +248,16 @@ def test_a_point_follows_its_response_only_within_the_skew():
     frame = tracekit.analyze(rows, skew="1us").linearization()
     assert list(frame.client) == ["ann", "bob"]
     assert frame.end.iloc[1] < frame.point.iloc[1] <= frame.end.iloc[1] + 1_000
+
+
+@pytest.mark.parametrize("needed_ns", [None, 25_000_000])
+def test_a_pass_that_needs_the_skew_says_so_on_its_first_line(needed_ns):
+    result = tracekit.analyze([("a", "write", "x", 1, 0, 1), ("b", "read", "x", 1, 2, 3)])
+    facts = {"needs_skew_ns": needed_ns} if needed_ns else {}
+    checks = tuple(
+        replace(one, facts={**one.facts, **facts}) if one.required else one for one in result.checks
+    )
+    result = replace(result, checks=checks)
+    first = next(line for line in str(result).splitlines() if line.startswith("HOLDS"))
+    for text in (first, Report(result, result.execution).headline, caveats(result)):
+        assert ("only with a skew of 25 ms" in text) == bool(needed_ns)

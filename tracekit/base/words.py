@@ -155,6 +155,8 @@ def parse_duration(text: str) -> float:
 
     Raises ValueError, which says what to write instead.
     """
+    if text == "0":  # It is the same in every unit.
+        return 0.0
     number = text.rstrip("numsh")
     try:
         seconds = float(number) * UNITS[text[len(number) :]]

@@ -201,9 +201,7 @@ def command(
         return 0
     if expression is not None:
         with status("looking for a state") as _:
-            detection = possibly(
-                execution, expression, skew_ns=skew_ns, budget_s=budget
-            )
+            detection = possibly(execution, expression, skew_ns=skew_ns, budget_s=budget)
         emit(_state(execution, expression, detection))
         return 3 if detection.answer is None else 0
     emit(_overview(execution, traces, choices) if around is None else _around(execution, around))

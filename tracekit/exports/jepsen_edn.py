@@ -15,7 +15,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Int64, concat, order_by
+from tracekit.base.arrays import Int64, concat, order_by, unique
 from tracekit.base.statements import Key, has_key
 from tracekit.base.words import count, listed
 from tracekit.english.outcomes import Meaning
@@ -29,6 +29,7 @@ from tracekit.inputs.parse.outcomes import has_meaning
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.kernels.engine import kernels
+from tracekit.order.physical_clocks.clock_sources import count_sources
 from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.files import kinds
@@ -227,6 +228,8 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
     )
     unsure = operations.doubtful.any() or lacks_lines
     early = int((operations.invoke < 0).sum())
+    clients = unique(trace.process[rows])
+    has_skew = operations.real_time.skew_ns != 0 or count_sources(trace, clients) > 1
     risk = "a checker may report violations that never happened"
     notes = {
         f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows)
@@ -234,7 +237,7 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
         f"these fields: {listed(fields)}": fields,
         "full sessions (a client gets a new process number after an unknown outcome or an overlapping call)": split,
         f"the start of {count(early, 'operation')} without an invocation (the start of the run is used instead)": early,
-        f"the clock skew between clients, so {risk}": operations.real_time.skew_ns != 0,
+        f"the clock skew between clients, so {risk}": has_skew,
         f"the fact that parts of the recording are missing or unclear, so {risk}": unsure,
         "the run's declarations (model, initial values, claims)": True,
     }

@@ -248,8 +248,11 @@ def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
         seq[call.rows] = np.arange(len(call.rows))
 
     names = tuple(trace.event(call.rows[0]).replace(":", ".inc") for call in calls)
+    owners = tuple(trace.processes[trace.process[call.rows[0]]] for call in calls)
+    renamed = zip(trace.processes + owners, trace.processes + names, strict=True)
     return replace(
         trace,
+        run=trace.run.with_sources_renamed(renamed),
         processes=trace.processes + names,
         process=process,
         seq=seq,

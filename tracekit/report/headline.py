@@ -12,7 +12,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import State
 from tracekit.analysis.verdicts.strength import OperationCount
 from tracekit.base.statements import facts_of
-from tracekit.base.words import count, listed
+from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import DURABILITY, examined
 from tracekit.results import CheckResult, Verdict
@@ -92,6 +92,7 @@ def caveats(result: RunResult) -> str:
         properties = [name for name, _ in uncovered_raft_properties(result)]
         partial["raft"] += f", including {listed(properties)}" if properties else ""
     phrases = [about_stall(result), *partial.values(), *about_operations(result.operation_count)]
+    phrases.append(_about_skew(result.required))
     if describe_losses(result):
         phrases.append(LOSSES)
     return "; ".join(filter(None, phrases))
@@ -207,10 +208,19 @@ def what_holds(
         if unchecked and family in unchecked:
             others = f"{count(unchecked[family], 'other rule')} not checked"
             size = "; ".join(filter(None, [size, others]))
-        if size and not (phrases and family in BACKGROUND):
+        # A check that a stronger one implies is not named, but it may be what needs the skew.
+        if skew := _about_skew([check for check in held if _family(check.check) == family]):
+            size = ", ".join(filter(None, [size, skew]))
+        if size and (skew or not (phrases and family in BACKGROUND)):
             own[-1] += f" ({size})"
         phrases += own
     return _join(phrases)
+
+
+def _about_skew(checks: Sequence[CheckResult]) -> str:
+    """``only with a skew of 25 ms``, if one of some checks is violated on the recorded times."""
+    needed = max((check.facts.get("needs_skew_ns", 0) for check in checks), default=0)
+    return f"only with a skew of {duration(needed)}" if needed else ""
 
 
 def _join(phrases: Sequence[str]) -> str:

@@ -19,7 +19,8 @@ from tracekit.testing.assertions import LINEARIZABLE, assert_holds, examined_not
 from tracekit.testing.conventions import history_of, with_counts
 from tracekit.testing.journal import Journal, place_of
 from tracekit.testing.proxy import Proxy
-from tracekit.trace.recorder import Recorder
+from tracekit.trace.origins.time_sources import on_machine
+from tracekit.trace.recorder import Recorder, name_machine
 from tracekit.trace.run import PROGRESS, Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -211,11 +212,11 @@ class Recording:
         )
         logs: list[Path | Trace] = [*sorted(self.folder.glob("*.jsonl"))]
         if self._settings.get("lines"):
-            logs.append(self._read_described())
+            logs.append(on_machine(self._read_described(), name_machine()))
         if not logs:
             return history
         if len(history):
-            logs.append(history)
+            logs.append(on_machine(history, name_machine()))
         return replace(execution_of(logs, {}).trace, path=history.path)
 
     def _read_described(self) -> Trace:

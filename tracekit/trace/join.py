@@ -20,6 +20,7 @@ from tracekit.errors import TracekitError
 from tracekit.trace.building.vectors import VECTORS, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
 from tracekit.trace.origins.subjects import joint_claims, joint_questions
+from tracekit.trace.origins.time_sources import joint_sources
 from tracekit.trace.provenance.accounts import about_whole_run, joint_accounts
 from tracekit.trace.provenance.guesses import SETTLED, joint_guesses
 from tracekit.trace.provenance.marks import SEVERAL_TESTS, TEST
@@ -105,6 +106,7 @@ def join(traces: Sequence[Trace]) -> Trace:
     - An `index` orders the events of one recorder only. If several logs have one, it is dropped,
       and the trace says so.
     - Logs with the same file name keep their folders in `source`.
+    - Each log is a source of times; see `tracekit.trace.origins.time_sources`.
 
     Raises
     ------
@@ -134,6 +136,9 @@ def _join(traces: Sequence[Trace], *, is_asked: bool, by_time: bool = False) -> 
             trace for trace in traces if trace.fragment and trace.fragment.combine is combine
         ]
         run = join_again(combine(fragments, [trace for trace in traces if trace not in fragments]))
+        if by_file := joint_sources(traces):  # The format may merge files, and rename processes.
+            sources = {name: by_file.get(name, name) for name in first_seqs(run)}
+            run = replace(run, run=replace(run.run, sources=sources))
         # The format rebuilds its events, and knows nothing of the order in which it got its lines.
         about_order = [guess for guess in guesses.values() if SETTLED in guess.facts]
         others = (phrase for phrase in run.inferred if phrase not in about_order)
@@ -461,7 +466,7 @@ def _merge_runs(traces: Sequence[Trace], here: set[str]) -> Run:
         if entry.name == "coverage":
             merged[entry.name] = _merge_coverage(traces, here)
         elif entry.name == "sources":
-            merged[entry.name] = _merge_sources(traces)
+            merged[entry.name] = joint_sources(traces)
         elif entry.name == "claims":
             merged[entry.name] = joint_claims(traces)
         elif entry.name == "unsure":
@@ -483,16 +488,6 @@ def _merge_runs(traces: Sequence[Trace], here: set[str]) -> Run:
                 entry.name, [(v, trace) for v, trace in values if v is not None]
             )
     return Run(**merged)
-
-
-def _merge_sources(traces: Sequence[Trace]) -> dict[str, str]:
-    """Makes each log the source of its processes' times, unless it names their sources itself."""
-    sources: dict[str, str] = {}
-    for trace in traces:
-        if "time_ns" in trace:
-            own = dict.fromkeys(first_seqs(trace), Path(trace.path or "").name)
-            sources = {**own, **trace.run.sources, **sources}
-    return sources
 
 
 def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str, bool]]:

@@ -18,7 +18,9 @@ from math import isfinite
 from pathlib import Path
 from types import TracebackType
 from typing import Any
-from uuid import UUID
+from uuid import UUID, getnode
+lazy import hashlib
+lazy import platform
 
 lazy import msgspec
 
@@ -26,7 +28,7 @@ from tracekit.base.descriptors import O_BINARY, unlock
 from tracekit.trace.recording.context import HEADER, Context, header_of, parse_context
 from tracekit.trace.recording.raft_state import RaftState, describe_change, read_fields, read_log
 from tracekit.trace.recording.recovery import ClockState, lock, recover_state
-from tracekit.trace.run import Run
+from tracekit.trace.run import MACHINE, Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 Fields = Mapping[str, Any] | None
@@ -73,7 +75,8 @@ class Recorder:
     path: the file. Only one recorder can write it at a time.
     process: the name of the process. It must be unique in the run, and the same after a restart.
     run: what the run declares. It is written at the start of a new file.
-    time_ns: the process's physical clock.
+    time_ns: the process's physical clock. With the default, the file declares which machine's clock
+        that is, by a hash, so that the times of processes on one machine are compared exactly.
     restarts: whether to record a restart if the file exists. If false, the caller records what
         happened, with `restart`, or with `crash` for a process that it saw die.
 
@@ -405,9 +408,13 @@ class Recorder:
                 lock(self._file, self.path)
             state, torn = recover_state(self._file, self.path, self.process)
             if state is None:
+                run = self._run
+                if self._time_ns is time.time_ns:
+                    sources = {self.process: name_machine(), **run.sources}
+                    run = dataclasses.replace(run, sources=sources)
                 about = {
                     "tracekit.version": VERSION,
-                    "tracekit.run": _to_json_value(json.loads(self._run.to_json())),
+                    "tracekit.run": _to_json_value(json.loads(run.to_json())),
                 }
                 self._write(_json(about) + b"\n")
             start = b"" if torn is None else b"\n"
@@ -450,6 +457,15 @@ class Recorder:
         self._closed = closed
         if file >= 0:
             os.close(file)
+
+
+def name_machine() -> str:
+    """Returns a name for `Run.sources` that is equal for the processes that read this clock."""
+    try:  # Containers share their kernel's clock, and its boot id.
+        identity = Path("/proc/sys/kernel/random/boot_id").read_bytes()
+    except OSError:
+        identity = ascii((platform.node(), getnode())).encode()
+    return MACHINE + hashlib.sha256(identity).hexdigest()[:8]
 
 
 def _of_child(path: Path, process: str) -> tuple[Path, str]:

@@ -1,7 +1,7 @@
 """What a trace declares about its run, apart from events: the metadata entry ``tracekit.run``."""
 
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import field, fields, replace
 from fnmatch import fnmatchcase
 from typing import Any
@@ -31,6 +31,8 @@ PROGRESS = "progress"
 """The check that only its own name selects, and that adds to the checks that are required anyway."""
 DECLARED = "one_recorder"
 """The fact that the user has declared line order to be real time."""
+MACHINE = "machine "
+"""The start of the name of a source that a recorder or a mapping declares to be one clock."""
 UNORDERED = "unordered"
 """The fact that line order says nothing about different processes."""
 
@@ -140,6 +142,11 @@ class Run:
         kept = {key: value for key, value in self.other.items() if key not in keys}
         return replace(self, other=kept)
 
+    def with_sources_renamed(self, renamed: Iterable[tuple[str, str]]) -> Run:
+        """The same run with sources for only the new names among pairs (old, new) of processes."""
+        sources = {new: self.sources[old] for old, new in renamed if old in self.sources}
+        return replace(self, sources=sources)
+
     @property
     def is_described(self) -> bool:
         """Whether the user has chosen which sorts of events to read.
@@ -205,6 +212,8 @@ class Run:
         for entry in fields(cls):
             if entry.name == "other" or raw.get(entry.name) is None:
                 continue
+            if entry.name == "sources" and not isinstance(raw["sources"], dict):
+                continue  # Earlier releases left this key to the user.
             value = raw.pop(entry.name)
             wanted, name = _SHAPES[entry.name]
             if not wanted(value):

@@ -181,7 +181,7 @@ class TestNoFalseStatements:
 
     @pytest.mark.slow
     def test_no_stale_reads_is_said_only_where_none_is_possible(self) -> None:
-        def remark(text: str, skew_ns: int = 0) -> str:
+        def remark(text: str, skew_ns: int | None = None) -> str:
             return analyze(recording(text), options=Options(skew_ns=skew_ns))[
                 "consistency.bounded-staleness"
             ].remark

@@ -188,3 +188,9 @@ def test_a_finding_names_ten_ids_and_shows_all_lines_of_the_first():
         "worker.log:13",
         "web.log:13",
     ]
+
+
+@pytest.mark.parametrize(("skew", "expected"), [(None, "unknown"), (0, "a")])
+def test_a_skew_of_0_declares_that_logs_are_in_one_time_zone(skew, expected):
+    logs = {"api.log": "3600000 queued a", "worker.log": "5 done a"}
+    assert outcome(logs, "done only after queued", skew=skew, complete=True) == expected

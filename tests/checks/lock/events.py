@@ -35,7 +35,7 @@ def trace(
     return builder.build(set_aside=set_aside, complete=complete)
 
 
-def check(rows: list[Row], name: str, *, skew_ns: int = 0, **more: Any) -> CheckResult:
+def check(rows: list[Row], name: str, *, skew_ns: int | None = None, **more: Any) -> CheckResult:
     """What a check says, where it applies; else it is not applicable."""
     execution = Execution(trace(rows, **more), Options(skew_ns=skew_ns))
     found = checks()[f"lock.{name}"]

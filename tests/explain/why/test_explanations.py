@@ -42,7 +42,7 @@ def text_of(
     operations: Sequence[Any],
     which: int,
     model: str | None = None,
-    skew_ns: int = 0,
+    skew_ns: int | None = None,
     **settings: Any,
 ) -> str:
     execution = Execution(trace_of(operations, Settings()), Options(model=model, skew_ns=skew_ns))

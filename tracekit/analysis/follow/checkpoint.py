@@ -116,16 +116,16 @@ class CheckpointFile:
             raise self._refusal("this is not a state file saved by --follow", "name another file")
 
         hint = "repeat the command that saved it, or delete it to start from the beginning"
-        expected = self.task.get(str(head["schema"]))
-        if expected is None:
+        expected = [one for one in self.task.values() if one["schema"] == head["schema"]]
+        if not expected:
             raise self._refusal(
                 "the state was saved in another format", hint, json.dumps(head["schema"])[:300]
             )
-        if head.get("logs") != expected["logs"]:
+        if head.get("logs") != expected[0]["logs"]:
             raise self._refusal(
                 "the state was saved for other logs", hint, json.dumps(head.get("logs"))[:300]
             )
-        if head.get("settings") != expected["settings"]:
+        if all(head.get("settings") != one["settings"] for one in expected):
             raise self._refusal("the state was saved with other settings", hint)
         return head
 

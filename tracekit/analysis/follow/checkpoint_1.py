@@ -73,6 +73,6 @@ def _spell(settings: Settings) -> str:
     values = {name: getattr(settings, name) for name in SETTINGS}
     if replace(Settings(), **values) != settings:
         return "later settings"
-    written = settings.as_written()
+    written = settings.as_written() | {"skew": settings.skew or 0.0}
     shown = ", ".join(f"{name}={written[name]!r}" for name in SETTINGS)
     return f"Settings({shown})"

@@ -6,8 +6,9 @@ A checkpoint is resumed only with the same logs and settings.
 import hashlib
 import json
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -27,14 +28,20 @@ def describe_task(names: Sequence[str], config: Config, horizon: int) -> Task:
     logs = list(map(os.path.abspath, names))
     settings = [config.settings(*names), *map(config.settings, names)]
     files = _read_files(settings)
-    described = {
-        "settings": list(map(_without_defaults, settings)),
-        "horizon": horizon,
-        "files": {name: hashlib.sha256(contents).hexdigest() for name, contents in files.items()},
-    }
-    digest = hashlib.sha256(json.dumps(described, sort_keys=True, default=str).encode()).hexdigest()
+    hashes = {name: hashlib.sha256(contents).hexdigest() for name, contents in files.items()}
+
+    def describe(some: Iterable[Settings]) -> dict[str, Any]:
+        changed = list(map(_without_defaults, some))
+        described = {"settings": changed, "horizon": horizon, "files": hashes}
+        text = json.dumps(described, sort_keys=True, default=str)
+        digest = hashlib.sha256(text.encode()).hexdigest()
+        return {"schema": SCHEMA, "logs": logs, "settings": digest}
+
     return {
-        SCHEMA: {"schema": SCHEMA, "logs": logs, "settings": digest},
+        SCHEMA: describe(settings),
+        "when --skew 0 was the default": describe(
+            replace(one, skew=one.skew or None) for one in settings
+        ),
         checkpoint_1.SCHEMA: checkpoint_1.describe_task(logs, settings, horizon, files.values()),
     }
 

@@ -70,7 +70,7 @@ class Judge:
         self.lines = steps[0].mentions
         self.partners = steps[-1].mentions
         self.findings = Findings(stories, rule, steps, options.listed)
-        self.skew_ns = options.skew_ns or 0
+        self.skew_ns = options.skew_ns
 
     def decide(self) -> CheckResult:
         """Returns the rule's verdict, with its evidence."""

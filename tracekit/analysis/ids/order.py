@@ -45,7 +45,7 @@ class Order:
         journal: Journal,
         lines: Mentions,
         partners: Mentions,
-        skew_ns: int,
+        skew_ns: int | None,
         declared: str | None,
     ) -> None:
         """declared: the value of ``--order``."""
@@ -229,7 +229,7 @@ class Order:
     @cached_property
     def obstacle(self) -> Statement | None:
         """Why the times of different logs cannot be compared, or None."""
-        if self.untimed or self._skew_ns:
+        if self.untimed or self._skew_ns is not None:
             return self.untimed
         journal = self.journal
         lines = self.lines.firsts

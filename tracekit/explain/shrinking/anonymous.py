@@ -32,7 +32,7 @@ from tracekit.history.models.jepsen import workload_named
 from tracekit.order.global_states.expressions import fields_of, parse
 from tracekit.results import Cause, Violation
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
-from tracekit.trace.run import Run
+from tracekit.trace.run import MACHINE, Run
 from tracekit.trace.schema import FIELD, NEMESIS, Type
 from tracekit.trace.trace import Trace
 from tracekit.trace.values.fixed_point import AMOUNTS, FixedPoint
@@ -364,11 +364,17 @@ class _Rewriter:
                 clocks[alias] = {"skew_ns": clock["skew_ns"]}
             else:
                 clocks[alias] = {}
+        sources = {
+            name(process): self.aliases.label(MACHINE if one.startswith(MACHINE) else "log", one)
+            for process in self.trace.processes
+            if (one := run.sources.get(process))
+        }
         return Run(
             n=run.n,
             f=run.f,
             byzantine=tuple(map(name, run.byzantine)),
             clocks=clocks,
+            sources=sources,
             model=self._model(),
             model_inferred=run.model_inferred,
             channels={key: run.channels[key] for key in CHANNELS if key in run.channels},

@@ -58,7 +58,8 @@ class Target:
             idle = {name: {"start": True, "end": True} for name in coverage if name not in recorded}
             declared = {name: ends for name, ends in mark.coverage.items() if name in coverage}
             mark = replace(mark, coverage=declared | idle if mark.closes_gaps else declared)
-        return replace(trace, run=mark.stored_in(replace(trace.run, coverage=coverage)))
+        run = trace.run.with_sources_renamed((name, name) for name in trace.processes)
+        return replace(trace, run=mark.stored_in(replace(run, coverage=coverage)))
 
     def judge(self, excerpt: Trace, budget: Budget | None = None) -> CheckResult:
         """What a plain analysis of an excerpt says about the check.

@@ -78,4 +78,5 @@ def _on_host(host: str, log: Trace) -> Trace:
     processes = tuple(f"{host}/{name}" for name in log.processes)
     coverage = {f"{host}/{name}": ends for name, ends in log.run.coverage.items()}
     run = replace(log.run, coverage=coverage)
+    run = run.with_sources_renamed(zip(log.processes, processes, strict=True))
     return replace(log, processes=processes, run=run, inferred=(*log.inferred, NAMED_BY_FILES))

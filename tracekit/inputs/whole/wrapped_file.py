@@ -46,6 +46,7 @@ from tracekit.order.precedence.real_time import needs_real_time, order_sources, 
 from tracekit.order.precedence.reordering import by_lines
 from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.join import has_line_order, join, without_line_order
+from tracekit.trace.origins.time_sources import on_machine
 from tracekit.trace.provenance.accounts import UNREAD, Account
 from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.trace import Trace
@@ -309,6 +310,7 @@ def _join(parts: list[Trace], unwrapped: Unwrapped, logs: Mapping[str, Path]) ->
     if len(parts) > 1:
         parts = [in_every_reading(without_line_order, part) for part in parts]
     run = with_origin(join(align(merge_traced(parts))), *logs.values())
+    run = on_machine(run, None)  # All containers in one file are one source of times.
     if not ordering_clock(run) and (has_lines_only or needs_real_time(run)):
         run = in_every_reading(partial(_in_line_order, unwrapped=unwrapped), run)
     return replace(run, path=str(unwrapped.path))

@@ -15,6 +15,7 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.history.intervals import READS
 from tracekit.inputs.read.language.arithmetic import RANGE_VERBS, is_range, is_sum
 from tracekit.inputs.read.language.line import EVERY_LINE, REFERENCE, Clause, Line, invalid_line
+from tracekit.inputs.read.language.mapping import TIME_SOURCE
 from tracekit.inputs.read.language.verbs import HEADER, short_verbs
 from tracekit.trace.schema import FIELD, Type
 from tracekit.vocabulary import find_field, find_vocabulary
@@ -213,7 +214,7 @@ class Description:
             return TIME_COLUMNS[time["role"]] if is_call or time["role"] == "time" else None
         column = clause.verb.fields.get(field)
         is_set = field in ONLY_IF_SET and field in clause.settings and column is None
-        if field in OF_EVERY_VERB or "." in field or is_set:
+        if field in (*OF_EVERY_VERB, TIME_SOURCE) or "." in field or is_set:
             return column or field
         if (field, column) == ("term", ENTRY_TERM) and self._gives_current_term(line, clause):
             return "raft.term"
@@ -274,7 +275,7 @@ class Description:
 
     def is_data(self, line: Line, field: str) -> bool:
         """Whether one of a line's verbs reads a field, and not as a time or a logical clock."""
-        if TIME_FIELD.fullmatch(field) or field in ("lamport", "vclock"):
+        if TIME_FIELD.fullmatch(field) or field in ("lamport", "vclock", TIME_SOURCE):
             return False
         return any(
             self.column_of(line, clause, field) for clause in line.clauses if clause.is_event

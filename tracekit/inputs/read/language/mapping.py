@@ -25,6 +25,8 @@ UNSAVED = Path("the guess")
 """What messages call a mapping that ``--from infer`` drafted."""
 SERVER = "@server"
 """The column with the server that wrote a line."""
+TIME_SOURCE = "time_source"
+"""The field that names the machine whose clock gave a line's time."""
 MARK = "@mark"
 """The column with the verb that [servers.marks] gives a line."""
 RETRY = "still-not-serving"

@@ -75,10 +75,12 @@ ONE_CLIENT = (
     'Is each file one client with one call at a time? If so, write process = "@file". '
     "If not, give a `duration`."
 )
+NO_SLIPS = ("other", "sources")
+"""The fields of `Run` that a key of the user's own, such as `source`, may resemble."""
 TABLE_KEYS = {
     "text": ("pattern", "ignore"),
     "csv": ("delimiter", "columns"),
-    "run": (*(entry.name for entry in fields(Run) if entry.name != "other"), "processes"),
+    "run": (*(entry.name for entry in fields(Run) if entry.name not in NO_SLIPS), "processes"),
 }
 OPERATION = (
     "process",

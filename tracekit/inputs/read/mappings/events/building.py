@@ -17,7 +17,7 @@ from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.numbers import number_array
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks
-from tracekit.inputs.read.language.mapping import LIBRARY
+from tracekit.inputs.read.language.mapping import LIBRARY, TIME_SOURCE
 from tracekit.inputs.read.language.message_templates import UNFITTED
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, type_of
 from tracekit.inputs.read.mappings.events.from_rows import Events
@@ -29,6 +29,8 @@ from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching, numbers_of
 from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import index_from_line_order
+from tracekit.trace.origins.time_sources import with_sources_from
+from tracekit.trace.run import MACHINE
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import LABEL, OUTCOME_WORD, RECORD_KEY, Trace
 from tracekit.vocabulary import domain_fields
@@ -83,6 +85,10 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         is_part=guesses.scope.is_chunked,
         guessed=processes,
     )
+    if TIME_SOURCE in trace:
+        trace = with_sources_from(trace, trace.get(TIME_SOURCE), MACHINE)
+    elif mapping.layout.kind == "spans" and not run.sources:
+        trace = with_sources_from(trace, trace.get("source"))
     if mapping.run.is_printed and not mapping.lines:  # Lines wait for the whole run.
         from tracekit.inputs.read.mappings.events.placeholders import drop_placeholders
 
@@ -144,6 +150,8 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
 
     The strings are JSON for `value`, and for keys of mixed types.
     """
+    if target == TIME_SOURCE:
+        return _expand(values, pa.array(values.labels, pa.string()), pa.string())
     is_as_written = target == OUTCOME_WORD or target.startswith(RECORD_KEY)
     wanted = Type.TEXT if is_as_written else type_of(target)
     if wanted is Type.NUMBER:
