@@ -168,7 +168,7 @@ def _with_one_system(traces: Sequence[Trace]) -> list[Trace]:
 
 
 def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Trace:
-    traces = _disambiguate_sources(_without_own_index(traces))
+    traces = disambiguate_sources(_without_own_index(traces))
     traces = keep_digits(traces)
     if any(has_key(trace.inferred, Key.COMPONENTS) for trace in traces):
         from tracekit.trace.building.components import share_names
@@ -275,7 +275,7 @@ def _without_own_index(traces: Sequence[Trace]) -> list[Trace]:
     return [_without_index(trace, NO_ORDER_ACROSS_LOGS) for trace in traces]
 
 
-def _disambiguate_sources(traces: Sequence[Trace]) -> list[Trace]:
+def disambiguate_sources(traces: Sequence[Trace]) -> list[Trace]:
     """Prefixes the folder to file names that several logs share."""
     names = [Path(trace.path or "").name for trace in traces]
     return [

@@ -160,5 +160,5 @@ def _join_logs(cluster: ProcessCluster) -> Trace:
     if "op" in columns:  # The value column must exist even if no operation has a value.
         columns.setdefault("value", from_values([None] * len(trace)))
     clocks = dict.fromkeys((*names, NEMESIS), CLOCK)
-    run = replace(trace.run, clocks=clocks, coverage=coverage)
+    run = replace(trace.run, clocks=clocks, coverage=coverage, sources={})
     return spell_out_nil(replace(trace, columns=columns, run=run))

@@ -155,3 +155,8 @@ def test_files_find_their_cluster_without_being_told() -> None:
         read_trace(path) for path in (*sorted(EXAMPLE.glob("n*")), *sorted(FAULTS.glob("*.gz")))
     ]
     assert [len(run) for run in group_into_runs(traces)] == [6, 4]
+
+
+def test_each_member_is_a_source_of_times() -> None:
+    sources = joined(*sorted(EXAMPLE.glob("n*"))).run.sources
+    assert len({sources[name] for name in ("n1", "n2", "n3")}) == 3

@@ -11,6 +11,7 @@ from google.protobuf.json_format import MessageToJson
 from hypothesis import HealthCheck, example, given
 from hypothesis import strategies as st
 
+import tracekit
 from tests.inputs.read.formats.tracing.otlp_request import REQUEST, SPANS
 from tests.inputs.read.formats.tracing.spans import KINDS, WRITERS, events, otlp, span, trace_of
 from tests.inputs.read.fuzz import damaged, mistyped, survives
@@ -287,3 +288,15 @@ def test_exports_of_real_tools(name: str, spans: int) -> None:
     trace = read_trace(corpus(f"spans/{name}.json"))
     assert (trace.named("span.start").sum(), trace.set_aside.count) == (spans, 0)
     assert analyze(trace).verdict is not Verdict.VIOLATED
+
+
+def test_each_file_of_spans_is_a_source_of_times(tmp_path: Path) -> None:
+    files = []
+    for number, name, service in ((1, "SET", "a"), (2, "GET", "b")):
+        (tmp_path / service).mkdir()
+        files.append(str(trace_of(tmp_path / service, [access(number, name, 1, service)]).path))
+    expected = {f"{service}/otlp.json" for service in "ab"}
+    (merged,) = merge_traced(list(map(read_trace, files)))
+    assert set(merged.run.sources.values()) == expected
+    mapped = tracekit.read_trace(files, format=MAPPING)
+    assert set(mapped.run.sources.values()) == expected

@@ -17,6 +17,7 @@ from tracekit.inputs.read.formats.tracing.span_table import SpanTable
 from tracekit.inputs.read.formats.tracing.spans import NO_TIME, TEXTS, TIMES, Spans
 from tracekit.order.spans import combined, text_codes
 from tracekit.trace.columns import numbers_of
+from tracekit.trace.join import disambiguate_sources
 from tracekit.trace.origins.time_sources import with_sources_from
 from tracekit.trace.trace import SetAsides, Trace
 
@@ -35,7 +36,7 @@ def merge_traced(traces: Sequence[Trace], always: bool = True) -> list[Trace]:
     for belongs, merge in ((_only_spans, _merge_spans), (traceparent.is_log, traceparent.merge)):
         some = [trace for trace in merged if "span.trace" in trace and belongs(trace)]
         if len(some) > 1 and (always or _share_requests(some)):
-            whole = merge(some)
+            whole = merge(disambiguate_sources(some))
             whole = with_sources_from(whole, whole.get("source"))
             merged = [whole, *(trace for trace in merged if trace not in some)]
     return merged
