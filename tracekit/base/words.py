@@ -155,7 +155,7 @@ def parse_duration(text: str) -> float:
 
     Raises ValueError, which says what to write instead.
     """
-    if text == "0":  # It is the same in every unit.
+    if text == "0":
         return 0.0
     number = text.rstrip("numsh")
     try:
