@@ -61,7 +61,7 @@ def judge(check: str, events: list[Event], run: Run | None = None, **settings: A
 def basis(events: list[Event], processes: list[str]) -> Basis:
     execution = Execution(trace_of(events))
     codes = np.array([execution.trace.process_code(name) for name in processes])
-    return compare_clocks(execution.trace, codes, 0, lambda: execution.happens_before).basis
+    return compare_clocks(execution.trace, codes, None, lambda: execution.happens_before).basis
 
 
 PROOF = message(1, "ahead", 1010, "behind", 20)

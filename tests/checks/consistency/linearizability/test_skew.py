@@ -77,7 +77,7 @@ def went_back(calls: list[Call]) -> int:
     return max(((a.end if a.outcome == "ok" else a.start) - b.start for a, b in pairs), default=0)
 
 
-def judge(calls: list[Call], model: str, skew: int) -> CheckResult:
+def judge(calls: list[Call], model: str, skew: int | None) -> CheckResult:
     rows: list[tuple[int, int, dict[str, Any]]] = []
     for call in calls:
         row: dict[str, Any] = {"process": f"c{call.client}", "f": call.f}
@@ -186,7 +186,7 @@ def test_the_smallest_skew_that_excuses_is_reported() -> None:
         Call("write", 2, None, "ok", 20, 30, 0, 1),
         Call("read", None, 1, "ok", 45, 50, 1, 0),
     ]
-    for model, skew in (("register", 0), ("register", 14)):
+    for model, skew in (("register", None), ("register", 14)):
         [violation] = judge(calls, model, skew).violations
         assert (
             "If the clients' clocks differ by 15 ns or more, this may not be a violation."
