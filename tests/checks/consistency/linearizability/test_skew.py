@@ -198,7 +198,7 @@ def test_the_smallest_skew_that_excuses_is_reported() -> None:
         Call("write", 1, None, "ok", 32, 34, 1, 0),
         replace(calls[2], answer=2, turn=1),
     ]
-    [violation] = judge(again, "register", 0).violations
+    [violation] = judge(again, "register", None).violations
     assert violation.facts["linearizable_from_skew_ns"] is not None
     assert (
         f"differ by {violation.facts['linearizable_from_skew_ns']} ns or more" in violation.unless
