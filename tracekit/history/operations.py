@@ -651,7 +651,7 @@ def _client_clocks(
         description = ONE_CLOCK
     elif clocks.declared_ns is not None:
         description = f"clocks that differ by at most {duration(clocks.declared_ns)} (declared)"
-    elif domains == 1 or skew_ns == 0:
+    elif domains == 1 or clocks.bound_ns == 0:
         description = Statement(Assumed.REAL_TIME, "one shared clock (declared)", routine=True)
     else:
         description = f"{domains} clocks with unbounded skew (declared)"

@@ -33,7 +33,6 @@ from tracekit.trace.provenance.guesses import (
     guesses_among,
     in_every_reading,
 )
-from tracekit.trace.provenance.marks import NO_YEAR
 from tracekit.trace.provenance.skip_codes import UNLISTED_VALUE, count_by_code, skip_code
 from tracekit.trace.run import DECLARED, SUBJECTS, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
@@ -751,12 +750,6 @@ def is_converted(trace: Trace) -> bool:
     return any(account.is_converted for account in trace.accounts)
 
 
-def lacks_year(trace: Trace) -> bool:
-    """Whether the log's times repeat, because they are times of day or dates without a year."""
-    has_period = any(facts_of(phrase).get("period_ns") for phrase in trace.inferred)
-    return has_period or NO_YEAR in trace.run.other
-
-
 def has_several_logs(trace: Trace) -> bool:
     """Whether a run was recorded in several logs, even if they have been converted to one file."""
     if len(original_accounts(trace.accounts)) > 1:
@@ -836,8 +829,6 @@ def _run_to_store(trace: Trace) -> Run:
     facts = {fact for statement in trace.inferred for fact in facts_of(statement)}
     order = dict.fromkeys(sorted(facts & {DECLARED, UNORDERED}), True)
     run = replace(trace.run, other={**trace.run.other, **order}) if order else trace.run
-    if run.sources and lacks_year(trace):  # Otherwise its times would look like uptimes.
-        run = run.with_mark(NO_YEAR)
     for guess in guesses_among(trace.inferred):
         is_about_repeats = key_of(guess) == Key.REPEATS
         if is_about_repeats and not run.is_described:  # The stored rows still show it.

@@ -1,5 +1,6 @@
 """Says what the offsets between clocks have to do with a verdict."""
 
+import re
 from dataclasses import replace
 
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
@@ -8,6 +9,7 @@ from tracekit.checks.consistency.doubts import suspend
 from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES, MAX_OFFSET_NS
 from tracekit.order.physical_clocks.offset_search import DRIFT_PPM, Conflict, Demand, Lead
 from tracekit.results import CheckResult, Violation
+from tracekit.trace.run import MACHINE
 from tracekit.trace.trace import Trace
 
 DECLARE = "--skew 0 if all times come from one clock, or else a bound such as --skew 1ms"
@@ -99,4 +101,6 @@ def _describe(lead: Lead, trace: Trace) -> str:
 def _name_source(trace: Trace, row: int) -> str:
     process = trace.processes[trace.process[row]]
     source = trace.run.sources.get(process, "")
-    return source if source and not source.startswith("machine ") else process
+    # A recorder names its machine by a hash, which tells the reader nothing.
+    is_hash = re.fullmatch(f"{MACHINE}[0-9a-f]{{8,}}", source)
+    return process if is_hash or not source else source.removeprefix(MACHINE)

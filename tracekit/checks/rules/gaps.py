@@ -141,19 +141,16 @@ def without_gaps(trace: Trace) -> Trace:
 
 
 def with_coverage_renamed(trace: Trace, renamed: Iterable[tuple[str, str]]) -> Trace:
-    """The trace with the declared coverage of each process under its new names.
+    """The trace with the coverage and the source of each process under its new names.
 
     `renamed` has pairs (old, new).
     """
     coverage = trace.run.coverage
-    if not coverage:
+    if not coverage and not trace.run.sources:
         return trace
-    return replace(
-        trace,
-        run=replace(
-            trace.run, coverage={new: coverage[old] for old, new in renamed if old in coverage}
-        ),
-    )
+    pairs = list(renamed)
+    run = replace(trace.run, coverage={new: coverage[old] for old, new in pairs if old in coverage})
+    return replace(trace, run=run.with_sources_renamed(pairs))
 
 
 def whole_run(execution: Execution) -> Execution:

@@ -9,7 +9,8 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
-from tracekit.trace.trace import Trace, lacks_year
+from tracekit.trace.run import MACHINE
+from tracekit.trace.trace import Trace
 
 MAX_OFFSET_NS = 500_000_000
 """How far two clocks may differ, unless the run shows that they are not set to the same time."""
@@ -19,8 +20,9 @@ ACROSS_SOURCES = "across_sources"
 Ordering = tuple[str, str, int]
 """An entry of the fact `tracekit.results.ORDERINGS`."""
 
-FIRST_MINUTE_NS = 60 * 10**9
-FIRST_YEAR_NS = 365 * 24 * 60 * FIRST_MINUTE_NS
+MINUTE_NS = 60 * 10**9
+DAY_NS = 24 * 60 * MINUTE_NS
+YEAR_NS = 365 * DAY_NS
 
 
 @immutable
@@ -60,12 +62,19 @@ def name_orderings(trace: Trace, earlier: Int64, later: Int64, gaps: Int64) -> l
 
 
 def are_uptimes(trace: Trace) -> bool:
-    """Whether some times count from the start of a program or a machine, and not from a date.
-
-    Times of day are just as small, so they count as uptimes only if they begin at midnight.
-    """
+    """Whether some times count from the start of a program or a machine, and not from a date."""
     time = trace.whole.get("time_ns")
     if time is None or not time.filled.any():
         return False
-    earliest = int(time.array[time.filled].min())
-    return earliest < (FIRST_MINUTE_NS if lacks_year(trace) else FIRST_YEAR_NS)
+    times = time.array[time.filled].astype(np.int64)
+    # Times without a year are stored long before 1970. An uptime may be written as 00:00:01.
+    earliest = int(times.min())
+    begins_at_midnight = earliest < -YEAR_NS and earliest % DAY_NS < MINUTE_NS
+    return begins_at_midnight or bool((np.abs(times) < YEAR_NS).any())
+
+
+def share_a_machine(trace: Trace, processes: Int64) -> bool:
+    """Whether the run declares that some processes read the clock of one machine."""
+    if not trace.run.sources or count_sources(trace, processes) != 1:
+        return False
+    return trace.run.sources.get(trace.processes[processes[0]], "").startswith(MACHINE)

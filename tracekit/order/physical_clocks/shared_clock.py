@@ -39,7 +39,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import facts_of
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
-from tracekit.order.physical_clocks.clock_sources import count_sources
+from tracekit.order.physical_clocks.clock_sources import count_sources, share_a_machine
 from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -116,7 +116,8 @@ def compare_clocks(
         and _messages_refute_one_clock(order(), processes)
     ):
         return Clocks(Basis.REFUTED, skew, None, None)
-    return Clocks(Basis.ASSUMED, Skew.uniform(trace, 0), 0, None)
+    basis = Basis.DECLARED if share_a_machine(trace, processes) else Basis.ASSUMED
+    return Clocks(basis, Skew.uniform(trace, 0), 0, None)
 
 
 def are_unbounded_sources(trace: Trace, processes: Int64, asked_ns: int | None) -> bool:
