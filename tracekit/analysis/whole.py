@@ -43,6 +43,7 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 from tracekit.version import TOOL
 lazy from tracekit.checks.offsets.judging import allow_for_offsets
+lazy from tracekit.checks.offsets.needed_skew import note_needed_skew
 
 Progress = Callable[[str, int, int], None]
 MIN_HASHED_APART = 50_000
@@ -396,18 +397,27 @@ def _run(
     if not required:
         options = replace(options, budget_s=min(options.budget_s, search_s), required=False)
     try:
-        if missing:
-            outcome = CheckResult(reasons=missing)
-        elif execution.trace.run.sources:
-            outcome = allow_for_offsets(candidate.run, execution, options)
-        else:
-            outcome = candidate.run(execution, options)
+        outcome = (
+            CheckResult(reasons=missing) if missing else _decide(candidate, execution, options)
+        )
     except (MemoryError, OSError, ImportError) as error:  # the other checks may still fit
         if not is_lack_of_memory(error):
             raise
         sentence = "the check ran out of memory" + (f": {error}" if str(error) else "")
         outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence, exhausted=True),))
     return amend(outcome, seconds=time.perf_counter() - started)
+
+
+def _decide(candidate: Check, execution: Execution, options: Options) -> CheckResult:
+    """Runs a check, and allows for what the run and the user say about its clocks."""
+    run = execution.trace.run
+    if run.sources:
+        result = allow_for_offsets(candidate.run, execution, options)
+    else:
+        result = candidate.run(execution, options)
+    if options.skew_ns or run.clocks or "skew_ns" in run.bounds:
+        return note_needed_skew(candidate, execution, options, result)
+    return result
 
 
 def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]:

@@ -24,7 +24,8 @@ name = { constant = "raft.become_leader" }
 """
 
 
-def call(client, seq, f, value, start):
+def call(client, seq, f, value, second):
+    start = (1_800_000_000 + second) * 10**9
     both = {"process": client, "f": f, "key": "x"}
     yield both | {
         "seq": seq,

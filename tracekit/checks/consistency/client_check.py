@@ -11,13 +11,11 @@ from tracekit.checks.consistency.corrected_clocks import judge_with_corrected_cl
 from tracekit.checks.consistency.doubts import allow_for_gaps
 from tracekit.checks.consistency.examined import FIND_CAUSE, why_no_response, why_no_update
 from tracekit.checks.consistency.history import History, history_of, transactional
-from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.checks.rules.check import CheckFunction, check
 from tracekit.checks.rules.incomplete import Scope, account_for_events
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.history.models.values import ABSENT, coded
 from tracekit.history.operations import ABANDONED, Outcome
-from tracekit.order.physical_clocks.shared_clock import is_rounding
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 lazy from tracekit.checks.consistency.abandoned import allow_for_late_responses
@@ -93,36 +91,17 @@ def _judge_and_explain(
         result = allow_for_late_responses(
             name, execution, options, result, partial(_judge, function)
         )
-    result = _note_needed_skew(name, function, execution, options, add_caveats(execution, result))
+    result = add_caveats(execution, result)
     if result.violations and not transactional(execution):
         result = _with_evidence(name, execution, result)
     return account_for_events(execution, CALLS, result)
-
-
-def _note_needed_skew(
-    name: str, function: CheckFunction, execution: Execution, options: Options, result: CheckResult
-) -> CheckResult:
-    """Adds the fact ``needs_skew_ns`` to a pass that the recorded times alone would not give."""
-    real_time = execution.operations.real_time
-    is_given = real_time.overridden or not is_rounding(execution.trace, real_time.skew_ns)
-    if result.verdict is not Verdict.HOLDS or not (real_time.skew_ns and is_given):
-        return result
-    if name == LINEARIZABLE:  # It has judged the recorded times first.
-        is_needed = "linearizable_by_skew" in result.facts
-    else:
-        one_clock = replace(options, skew_ns=0)
-        is_needed = has_code(result.rests_on, Assumed.REAL_TIME) and bool(
-            _judge(function, Execution(execution.trace, one_clock), one_clock).violations
-        )
-    facts = {**result.facts, "needs_skew_ns": real_time.skew_ns}
-    return replace(result, facts=facts) if is_needed else result
 
 
 def _with_evidence(check: str, execution: Execution, result: CheckResult) -> CheckResult:
     history = execution.derive(history_of)
     if history.choice is None:
         return result
-    by_real_time = check == LINEARIZABLE
+    by_real_time = check == "consistency.linearizable"
     return replace(
         result,
         violations=tuple(with_evidence(history, one, by_real_time) for one in result.violations),

@@ -278,8 +278,8 @@ class Holdings:
                 return {}
             first_at, second_at = self.all.at[[first, second]]
             last = self.locks.execution.program_order.starts[self.all.process[first] + 1] - 1
-            earlier = np.append(earlier, [first_at, second_at])
-            later = np.append(later, [second_at, last])
+            earlier = concat(earlier, np.array([first_at, second_at]))
+            later = concat(later, np.array([second_at, last]))
         readings = concat(readings, self.time.reading[later[len(readings) :]])
         return self.time.excuse(earlier, later, readings)
 

@@ -133,7 +133,7 @@ def lease(locks: Locks) -> Finding:
     # Clocks always leave some uncertainty. A possible overlap is counted, but is not a violation,
     # unless events about other locks, in other parts of the run, may make it certain.
     possible_overlaps = 0
-    if holdings.time.clock and not locks.by_column:
+    if holdings.time.can_compare(holdings.all.at) and not locks.by_column:
         within_uncertainty = (leases.apart == MAYBE) & (leases.why == UNORDERED)
         leases.apart[within_uncertainty] = YES
         possible_overlaps = int(within_uncertainty.sum())

@@ -1,5 +1,7 @@
-"""Keeps a verdict only if it survives any offsets between the clocks of a run's sources.
+"""What differences between clocks mean for the verdict of any check that compares real time.
 
-`judging.py` has the rule, `bounds.py` says how large offsets can be, and `wording.py` explains the
-outcome.
+judging.py       Convicts across sources only what no offsets explain. Start here.
+bounds.py        How large can the offsets be, and what do messages say about them?
+wording.py       Explains the outcome.
+needed_skew.py   Does a pass depend on the skew that the user has allowed?
 """

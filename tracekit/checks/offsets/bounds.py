@@ -4,9 +4,11 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, factorize, order_by
+from tracekit.base.arrays import Int64, combine_codes, concat, order_by
+from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.execution import Execution
-from tracekit.history.operations import NEVER, Outcome
+from tracekit.history.models import ABSENT
+from tracekit.history.operations import NEVER
 from tracekit.order.physical_clocks.clock_sources import MAX_OFFSET_NS, Sources, are_uptimes
 from tracekit.order.physical_clocks.offset_search import Demand, Lead
 from tracekit.order.physical_clocks.shared_clock import Basis, compare_clocks
@@ -41,27 +43,29 @@ def messages_refute_one_clock(execution: Execution) -> bool:
 
 
 def reads_before_writes(execution: Execution) -> bool:
-    """Whether a call returns a value before another source first passes that value to its key."""
-    operations = execution.operations
-    given, returned = operations.invoked, operations.returned
-    if given is None or returned is None:
+    """Whether a call sees a value before another source first passes that value to its key."""
+    if not len(execution.operations) or execution.derive(transactional):
         return False
-    key = operations.keys[0]
-    writes = np.flatnonzero(given.filled & (operations.outcome != Outcome.FAIL))
-    reads = np.flatnonzero(returned.filled & (operations.end != NEVER))
-    if not len(writes):
+    history = execution.derive(history_of)
+    if history.choice is None:
         return False
-    writes = writes[order_by(operations.start[writes])]
+    actions = history.actions
+    calls = actions.calls
+    given, seen = (calls.given, calls.answered) if calls else (actions.effect, actions.equals)
+    writes = np.flatnonzero(given > ABSENT)
+    writes = writes[order_by(actions.start[writes])]
+    reads = np.flatnonzero((seen > ABSENT) & (actions.end != NEVER))
 
-    values = factorize(np.concatenate([given.array[writes], returned.array[reads]]))[1]
-    codes = combine_codes(np.concatenate([key[writes], key[reads]]), values)
+    # The writes come first, so the first entry with a read's key and value is the earliest write.
+    key = history.keys[0][actions.operation]
+    codes = combine_codes(key[concat(writes, reads)], concat(given[writes], seen[reads]))
     _, first, group = np.unique(codes, return_index=True, return_inverse=True)
-    first_of_read = first[group[len(writes) :]]
-    is_written = first_of_read < len(writes)
-    read, write = reads[is_written], writes[first_of_read[is_written]]
+    earliest = first[group[len(writes) :]]
+    is_written = earliest < len(writes)
+    read, write = reads[is_written], writes[earliest[is_written]]
 
-    source = Sources.of(execution.trace).of_process[operations.process]
-    is_early = operations.end[read] < operations.start[write]
+    source = Sources.of(execution.trace).of_process[history.operations.process[actions.operation]]
+    is_early = actions.end[read] < actions.start[write]
     return bool((is_early & (source[read] != source[write])).any())
 
 

@@ -152,6 +152,10 @@ class RealTime:
             bounded = gap < UNBOUNDED
         return np.where(bounded, gap, 0), bounded
 
+    def can_compare(self, at: Int64) -> bool:
+        """Whether the events have times, and something bounds how far their clocks differ."""
+        return bool(self.clock) and (self._offsets is not None or self.moments(at) is not None)
+
     def moments(self, at: Int64) -> tuple[Int64, int] | None:
         """The times of some events and the largest skew between them; None if not comparable."""
         among = unique(self.timeline.process[at.ravel()])

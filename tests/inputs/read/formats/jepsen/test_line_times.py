@@ -14,11 +14,14 @@ pytestmark = pytest.mark.usefixtures("in_own_folder")
 MAP = "{{:process {p}, :type :{kind}, :f :{f}, :value {v}}}"
 LINE = "{p}\t:{kind}\t:{f}\t{v}"
 SECONDS = "0.0{t:02} " + MAP
-FORMS = [
+UPTIMES = [
     SECONDS,
     "[ {t}.5] " + LINE,
-    "17727000000{t:02} " + MAP,
     '{t}.25 {{"process": {p}, "type": "{kind}", "f": "{f}", "value": {v}}}',
+]
+FORMS = [
+    *UPTIMES,
+    "17727000000{t:02} " + MAP,
     "08:40:{t:02} " + MAP,
     "Mar 05 08:40:{t:02} " + MAP,
     "2026-03-05T08:40:{t:02}Z " + MAP,
@@ -47,12 +50,13 @@ def joined(first, second, form=SECONDS, options=""):
 @pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("form", FORMS)
 def test_times_order_different_files(form):
-    assert joined(WRITES, [(1, "read", 4, 20, 25)], form) == 1
-    assert joined(WRITES, [(1, "read", 4, 6, 9)], form) == 0
+    options = "--skew 0" if form in UPTIMES or form.startswith("177") else ""
+    assert joined(WRITES, [(1, "read", 4, 20, 25)], form, options) == 1
+    assert joined(WRITES, [(1, "read", 4, 6, 9)], form, options) == 0
 
 
 def test_equal_times_do_not_order_different_files():
-    assert joined(WRITES, [(1, "read", 4, 15, 25)]) == 0
+    assert joined(WRITES, [(1, "read", 4, 15, 25)], options="--skew 0") == 0
 
 
 def test_skew_applies_between_files():
