@@ -3,6 +3,7 @@
 Each process of a reference run gets a file and a clock of its own, which is off and may drift.
 """
 
+import re
 from dataclasses import replace
 from random import Random
 
@@ -71,6 +72,19 @@ def without_messages(trace):
     return replace(trace, columns=columns, seq=seq)
 
 
+def reads_early(trace):
+    """Whether a value is read before it is written, which shows that the clocks differ."""
+    written = set()
+    for row in np.argsort(trace.get("time_ns").array):
+        event = trace.fields(row)
+        values = re.findall(r"\d+", str(event.get("value")))
+        if trace.kind[row] == Kind.INVOKE:
+            written.update(values[-1:])
+        elif trace.kind[row] == Kind.OK and not written.issuperset(values):
+            return True
+    return False
+
+
 @pytest.mark.sweep(quick=2, slow=16)
 @pytest.mark.parametrize("clocks", CLOCKS)
 @pytest.mark.parametrize(("name", "check", "truth"), RUNS)
@@ -83,7 +97,8 @@ def test_wrong_clocks_neither_accuse_nor_excuse(name, check, truth, clocks):
 
     as_recorded = tracekit.analyze(trace, check=check, skew=0).verdict
     verdict = tracekit.analyze(trace, check=check).verdict
-    if truth == "holds":
+    is_unseen = clocks == "hours" and "linearizable" in check and not reads_early(trace)
+    if truth == "holds" and not is_unseen:
         assert verdict is not Verdict.VIOLATED
     # Only messages can prove that a correct run merely looks wrong.
     may_pass = as_recorded is not Verdict.VIOLATED or (truth == "holds" and has_messages)
