@@ -79,6 +79,8 @@ LABEL = "tracekit.label"
 SAME_LINE = "tracekit.same_line"
 """The column that is 1 in the further events of a described line with a logical clock. Equal line
 numbers do not show that, because one record of a collector may hold several lines."""
+TIME_IS = "tracekit.time_is"
+"""The column that marks the one-line calls whose time is, or may be, their start (`TimeIs`)."""
 MAY_BE_TORN = "may_be_torn"
 """In the events of a last line without a line feed, the name of the field that it ends in
 (`tracekit.trace.damage.torn`)."""

@@ -156,6 +156,8 @@ EVENTS = {
         "or follows a later epoch."
     ),
 }
+RELEASES = ("lock.release", "lock.leave")
+"""The events with which a holder gives up a lock."""
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:

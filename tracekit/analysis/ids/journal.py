@@ -15,9 +15,7 @@ from tracekit.inputs.lines.files import as_quoted
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.tables.records import RecordTable
-
-LOGGING_DELAY_NS = 25_000_000
-"""A program may log a step this long after it has taken it, as a producer does after a send."""
+from tracekit.order.precedence.evidence import LOGGING_DELAY_NS
 
 
 @immutable

@@ -17,13 +17,14 @@ from functools import cached_property
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.analysis.ids.journal import LOGGING_DELAY_NS, Journal
+from tracekit.analysis.ids.journal import Journal
 from tracekit.analysis.ids.labels import find_tags
 from tracekit.analysis.ids.owners import ROW_BITS, Mentions
 from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
 from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.base.words import duration, long_duration
 from tracekit.inputs.lines.times import NEVER
+from tracekit.order.precedence.evidence import LOGGING_DELAY_NS
 from tracekit.trace.columns import numbers_of
 
 MIN_MISSED = 3

@@ -61,7 +61,7 @@ from tracekit.trace.origins.excerpt import Mark
 from tracekit.trace.provenance.accounts import DRAFTED, NEW_KIND, Shape, proposals_of
 from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, Guess, guesses_among
 from tracekit.trace.run import SUBJECTS
-from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace, is_converted
+from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, TIME_IS, Trace, is_converted
 from tracekit.vocabulary.near_misses import misspellings
 
 CHECK_READING = {
@@ -423,6 +423,11 @@ def _guesses(
         for guess in guesses_among(result.rests_on):
             if guess.alternatives and result.verdict in DECIDED:
                 of_checks.setdefault(guess, set()).update({result.check}, dependents)
+    violated = {result.check for result in results if result.verdict is Verdict.VIOLATED}
+    if violated and TIME_IS in execution.trace and not _is_sample(execution.trace):
+        from tracekit.analysis.verdicts.call_times import guess_ends
+
+        of_checks |= dict.fromkeys(guess_ends(execution), violated)
     return [
         *((guess, None) for guess in guesses_of_run(execution) if guess.alternatives),
         *of_checks.items(),

@@ -5,7 +5,8 @@
 
 A call began after its client's previous response, and no later than its own. Longer calls allow
 more orders. So a rule holds if it does with the shortest calls, and it is violated if it fails even
-with the longest. A call that began before the log is different: it is known to be long.
+with the longest. A call that began before the log is different: it is known to be long. If a line
+shows the start of its call instead, the call ended before its client's next one.
 """
 
 from dataclasses import replace
@@ -18,8 +19,10 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.history import DESCRIBED_BY_RESULT, history_of
 from tracekit.checks.rules.gaps import logging_of
 from tracekit.execution import Execution, Options
-from tracekit.history.operations import BEGINNING, NEVER, overlapping
+from tracekit.history.operations import BEGINNING, NEVER, Operations, overlapping
 from tracekit.results import CheckResult
+from tracekit.trace.provenance.marks import TimeIs
+from tracekit.trace.trace import TIME_IS
 
 if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
@@ -137,7 +140,32 @@ def with_starts(execution: Execution, *, longest: bool) -> Execution:
         start=np.where(is_unknown, start, operations.start),
         start_row=np.where(is_unknown, start_row, operations.invoke),
     )
+    time_is = execution.trace.get(TIME_IS)
+    if longest and time_is is not None and time_is.code(TimeIs.START) >= 0:
+        is_start = time_is.has(last_row) & (time_is.array[last_row] == time_is.code(TimeIs.START))
+        timed.operations = _with_late_ends(timed.operations, execution, is_unknown & is_start, end)
     return timed
+
+
+def _with_late_ends(
+    operations: Operations, execution: Execution, is_start: Bool, logged: Int64
+) -> Operations:
+    """Lets each call whose line shows its start last until its client's next line.
+
+    logged: the time of each call's last line.
+    """
+    previous = _find_previous_calls(execution)
+    is_invoked = execution.operations.invoke >= 0
+    later = np.flatnonzero((previous >= 0) & is_start[previous] & ~_may_overlap(execution))
+    end = np.where(is_start, logged.max(), operations.end)
+    end[previous[later]] = np.where(is_invoked, operations.start, logged)[later]
+    end = np.where(operations.end == NEVER, NEVER, np.maximum(end, operations.end))
+
+    # If the next line shows an end, nothing says when one call gave way to the other. Then only
+    # the client's own order bounds the second call's start.
+    start = np.where(is_start, logged, operations.start)
+    start[later[~is_start[later] & ~is_invoked[later]]] = BEGINNING
+    return replace(operations, start=start, end=end)
 
 
 def _find_previous_calls(execution: Execution) -> Int64:

@@ -1,15 +1,21 @@
 """Which holdings of a lock overlap, and which overlaps unrecorded events may explain."""
 
+from dataclasses import replace
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Key, Statement, Why, plain_of
+from tracekit.base.words import duration
 from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.facts import Facts, expand_ranges
+from tracekit.checks.rules.rule import Finding, suspect
+from tracekit.order.precedence.evidence import LOGGING_DELAY_NS
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary.lock import RELEASES
 
 MAX_PAIRS = 5_000_000
 """The most pairs of holdings that are compared. Cases that would need more stay undecided."""
@@ -45,8 +51,9 @@ class Overlaps(Facts):
 
 
 UNORDERED = 0
-UNSURE = 7
-BEGINS_LATE = 8
+LOGGED_LATE = 7
+UNSURE = 8
+BEGINS_LATE = 9
 WHY = (
     Statement(
         Why.ORDER_UNKNOWN,
@@ -82,6 +89,13 @@ WHY = (
     ).with_step("record a release with lock.mode at that point"),
     Statement(
         Why.AMBIGUOUS,
+        "{first} may have released the lock before it logged that, "
+        f"by up to {duration(LOGGING_DELAY_NS)}",
+    ).with_step(
+        "log each release before you make it, and declare that with logged=first after the verb"
+    ),
+    Statement(
+        Why.AMBIGUOUS,
         "the order of its events is not certain, their modes differ, or its token was used before",
     ),
     Statement(
@@ -101,6 +115,16 @@ def why_undecided(holdings: Holdings, result: Overlaps, cases: Bool) -> Statemen
         names = {"first": first, "second": second, "event": event, "name": holdings.given_back}
         return why.reworded(why.format(**names), plain=plain_of(why).format(**names))
     return None
+
+
+def with_late_release(holdings: Holdings, result: Overlaps, finding: Finding) -> Finding:
+    """Shows the first overlap that a late line may explain, unless another one is a violation."""
+    is_late = (result.apart == MAYBE) & (result.why == LOGGED_LATE)
+    why = why_undecided(holdings, result, is_late)
+    if why is None or len(finding.broken):
+        return finding
+    caveat = why.reworded(f"But {why}.")
+    return suspect(replace(finding, broken=np.flatnonzero(is_late).tolist()), caveat)
 
 
 def overlaps(holdings: Holdings) -> Overlaps:
@@ -188,7 +212,7 @@ def _apart(
     # Try the excuses for an overlap in the order of `WHY`. Some explain later overlaps too.
     lasting = (granted_again, _ended_unrecorded, _recorded_twice, _log_ends_first)
     settled = ~sure[first]
-    for reason, may_explain in enumerate((*lasting, _mode_unclear, _downgraded), 1):
+    for reason, may_explain in enumerate((*lasting, _mode_unclear, _downgraded, _logged_late), 1):
         cases = np.flatnonzero(apart == NO)
         if not len(cases):
             break
@@ -451,6 +475,25 @@ def _downgraded(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bo
     may: Bool = shared[other] & (following < h) & ~holdings.ended_by_mode[which]
     may[may] = ~holdings.time.before(at[may], all.at[following[may]])
     return may
+
+
+def _logged_late(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bool:
+    """Whether each holder logs its own release so soon after the event that it may have come first.
+
+    Python's filelock, for example, unlocks and then logs, and a waiter may log its grant in between.
+    """
+    locks = holdings.locks
+    time = holdings.time
+    if not locks.trace.run.marks.has_late_releases or not time.clock:
+        return np.zeros(len(which), np.bool_)
+    events = holdings.events
+    releases = events[locks.named(*RELEASES)[events.at] & (events.holder == events.process)]
+    case, release = expand_ranges(
+        *(np.searchsorted(releases.holding, which, side) for side in ("left", "right"))
+    )
+    earliest = time.reading[releases.at[release]] - LOGGING_DELAY_NS
+    may_be_first = time.shows(earliest + 1, releases.process[release], at[case]) != NO
+    return isin(np.arange(len(which)), case[may_be_first])
 
 
 def certain(holdings: Holdings, result: Overlaps) -> Bool:

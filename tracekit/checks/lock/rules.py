@@ -21,7 +21,13 @@ from tracekit.checks.lock.numbering import (
     largest_so_far,
     number_grants,
 )
-from tracekit.checks.lock.overlaps import UNORDERED, certain, overlaps, why_undecided
+from tracekit.checks.lock.overlaps import (
+    UNORDERED,
+    certain,
+    overlaps,
+    why_undecided,
+    with_late_release,
+)
 from tracekit.checks.lock.returns import judge_releases, returns
 from tracekit.checks.lock.violations import (
     describe_foreign_release,
@@ -76,7 +82,7 @@ def mutual_exclusion(locks: Locks) -> Finding:
         later = cases.other[case]
         return describe_two_holders(holdings, earlier, later, is_certain[case])
 
-    return every(
+    finding = every(
         cases,
         cases.apart,
         describe,
@@ -86,6 +92,7 @@ def mutual_exclusion(locks: Locks) -> Finding:
         rests_on=(*holdings.rests_on, *guess_one_group(locks.trace)),
         method=f"each grant against those after it, by {holdings.time.text}",
     )
+    return with_late_release(holdings, cases, finding)
 
 
 @lock_rule(
@@ -146,6 +153,7 @@ def lease(locks: Locks) -> Finding:
 
     why = why_undecided(holdings, leases, leases.apart == MAYBE)
     disjoint = every(leases, leases.apart, describe, why, certain=certain(holdings, leases))
+    disjoint = with_late_release(holdings, leases, disjoint)
     return together(
         locks,
         "lease",
@@ -156,6 +164,7 @@ def lease(locks: Locks) -> Finding:
         rests_on=(*holdings.rests_on, *_rates(holdings)),
         facts={"possible overlaps": possible_overlaps},
         remark=remark,
+        suspected=disjoint.suspected,
         method=f"holders' own times, {holdings.time.text}",
     )
 

@@ -28,7 +28,7 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.accounts import ON_TEMPLATES, joint_uses
 from tracekit.trace.provenance.guesses import PASS, guesses_among
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import LABEL, OUTCOME_WORD, Trace
+from tracekit.trace.trace import LABEL, OUTCOME_WORD, TIME_IS, Trace
 
 MAX_BYTES = 1 << 18
 MAX_LINES = 30
@@ -131,6 +131,7 @@ def _in_one_spelling(trace: Trace) -> dict[str, pa.Array]:
     columns = {name: _decode(column.to_arrow()) for name, column in trace.columns.items()}
     columns.pop(OUTCOME_WORD, None)  # The kinds show what the words mean.
     columns.pop(LABEL, None)
+    columns.pop(TIME_IS, None)
     if "name" in columns:
         is_implied = pc.is_in(columns["name"], pa.array(["", *implied_names()]))
         columns["name"] = pc.if_else(is_implied, None, columns["name"])

@@ -19,8 +19,14 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 Codes = NDArray[np.integer]
+LOGGING_DELAY_NS = 25_000_000
+"""A program may log a step this long after it has taken it, as a producer does after a send."""
 ENDS = 1000
 """This many rows at each end of a log usually show that it has no seam."""
+MIN_BLOCK = 4
+"""Fewer lines in a row may be a single turn or call, which is no sign of a buffer."""
+FULL_BUFFER = 50
+"""About this many lines fill the smallest usual buffer, of 4 KB."""
 
 
 class Trust(Enum):
@@ -154,6 +160,21 @@ def find_seams(process: Codes) -> Bool:
     last = np.zeros(int(process.max(initial=0)) + 2, np.int64)
     last[process] = rows
     return concat(False, np.maximum.accumulate(last[process])[:-1] < rows[1:])
+
+
+def find_buffers(process: Codes) -> Int64:
+    """Returns where each block of one process's lines starts, if they look like flushed buffers.
+
+    Each process has a block of a few lines, and any earlier blocks are long enough to fill a buffer.
+    """
+    starts = np.flatnonzero(np.diff(process, prepend=-1))
+    sizes = np.diff(starts, append=len(process))
+    last = np.zeros(int(process.max(initial=0)) + 1, np.int64)
+    last[process[starts]] = starts
+    is_full = sizes >= FULL_BUFFER
+    is_rest = starts == last[process[starts]]
+    is_long = np.bincount(process)[process[starts]] >= MIN_BLOCK
+    return starts if (is_long & (is_full | is_rest)).all() else starts[:0]
 
 
 def may_have_seams(process: Codes) -> bool:

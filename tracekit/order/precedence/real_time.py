@@ -16,7 +16,8 @@ back, a clock might have been reset, and either order could be the true one. The
 3. Between processes, the order in which a single recorder saw the events wins, because it needs no
    synchronized clocks. It is either declared, or shown by an event counter (`index`) without
    repeats. Next comes the finest time, and last the order of lines.
-4. Line order holds within a log, never between logs that were pasted together.
+4. Line order holds within a log, never between logs that were pasted together. Without times,
+   a block of lines from each process counts as such a log.
 5. If two orders remain possible, one becomes a `Guess` and the other its `Alternative`.
 
 These are heuristics, and the last rule is their safeguard. The analysis also tries the alternative,
@@ -38,7 +39,14 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, worded
-from tracekit.order.precedence.evidence import Codes, Evidence, Trust, find_seams, measure_precision
+from tracekit.order.precedence.evidence import (
+    Codes,
+    Evidence,
+    Trust,
+    find_buffers,
+    find_seams,
+    measure_precision,
+)
 from tracekit.order.precedence.reordering import (
     BY_LINES,
     BY_TIMES,
@@ -294,7 +302,7 @@ def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
     if index and index.has_repeats:
         return _replace_index(index, evidence) if needs_real_time(trace) else trace
     if evidence is None:
-        return _doubt_shuffled(trace)
+        return _doubt_blocks(trace) if has_line_order(trace) else _doubt_shuffled(trace)
     if index or evidence.trust is Trust.RECORDED:
         # An index that only numbers the rows may have been added after logs were pasted together.
         counts_rows = index.only_rises if index else "index" in trace
@@ -302,6 +310,21 @@ def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
     if needs_real_time(trace) or ("index" in trace and evidence.pasted_at):
         return _weigh_lines(evidence)
     return trace
+
+
+def _doubt_blocks(trace: Trace) -> Trace:
+    """Marks a log without times as unordered if each process's lines arrived as a block.
+
+    ``python workers.py > out.log`` writes such a log, because each process buffers its output.
+    """
+    if not needs_real_time(trace) and "lock.acquire" not in trace.names:
+        return trace
+    rows = np.flatnonzero(np.diff(number_lines(trace), prepend=-1))
+    starts = rows[find_buffers(trace.process[rows])]
+    if len(starts) < 2:
+        return trace
+    place = trace.place(int(starts[1]))
+    return _keep_apart(trace, f"each process's lines come in a block, as from a buffer ({place})")
 
 
 def _doubt_shuffled(trace: Trace) -> Trace:

@@ -19,7 +19,7 @@ from tracekit.inputs.lines.files import LogFiles, list_endings, looks_like_log, 
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.accounts import skipped_files
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import LABEL, MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, Trace
+from tracekit.trace.trace import LABEL, MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, TIME_IS, Trace
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
@@ -35,6 +35,7 @@ BOOKKEEPING = frozenset(
         MAY_BE_TORN,
         OUTCOME_WORD,
         SAME_LINE,
+        TIME_IS,
     }
 )
 MAX_OTHER_LINES = 4_000_000

@@ -23,7 +23,15 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import listed, shorten
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
-from tracekit.trace.trace import LABEL, MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, VALUE_SPELLING, Trace
+from tracekit.trace.trace import (
+    LABEL,
+    MAY_BE_TORN,
+    OUTCOME_WORD,
+    SAME_LINE,
+    TIME_IS,
+    VALUE_SPELLING,
+    Trace,
+)
 
 NOT_WRITTEN = frozenset(
     {
@@ -37,6 +45,7 @@ NOT_WRITTEN = frozenset(
         MAY_BE_TORN,
         OUTCOME_WORD,
         SAME_LINE,
+        TIME_IS,
         VALUE_SPELLING,
     }
 )

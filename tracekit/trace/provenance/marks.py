@@ -4,6 +4,7 @@ Files store the keys, so they never change. Anyone can write a file, so a value 
 """
 
 from collections.abc import Mapping
+from enum import StrEnum
 from typing import Any, NamedTuple
 
 from tracekit.base.statements import Statement, Why
@@ -12,6 +13,7 @@ AVAILABILITY = "availability"
 COUNTS_FROM_ZERO = "tracekit.raft_counts_from_zero"
 DESCRIBED = "tracekit.described"
 EXCERPT = "tracekit.excerpt"
+LATE_RELEASES = "tracekit.late_releases"
 LEADERS_SERVE = "leaders_serve"
 NO_TXN = "tracekit.no_txn"
 ONE_LINE_CALLS = "tracekit.one_line_calls"
@@ -26,6 +28,14 @@ SEVERAL_TESTS = "tracekit.tests"
 STAMP = "tracekit.written_by"
 TEST = "tracekit.test"
 UNLINKED = "tracekit.unlinked"
+
+
+class TimeIs(StrEnum):
+    """What the only time of a one-line call means. An unmarked one is read as the call's end."""
+
+    START = "start"
+    UNMARKED = "unmarked"
+    UNMARKED_WITH_DURATION = "unmarked, with a duration"
 
 
 def left_out_at(line: int) -> Statement:
@@ -48,6 +58,11 @@ class Marks(NamedTuple):
     def counts_from_zero(self) -> bool:
         """Whether Raft's first entry has index 0, so that -1 means no entry."""
         return bool(self.stored.get(COUNTS_FROM_ZERO))
+
+    @property
+    def has_late_releases(self) -> bool:
+        """Whether a holder may have logged the release of a lock after the fact."""
+        return bool(self.stored.get(LATE_RELEASES))
 
     @property
     def has_no_txn(self) -> bool:

@@ -15,6 +15,7 @@ from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order
 from tracekit.base.words import shorten
 from tracekit.english.absence import PRINTED_NIL
 from tracekit.english.outcomes import Meaning
+from tracekit.history.intervals import READS
 from tracekit.inputs.parse.numbers import add_exactly, parse_integer, parse_number
 from tracekit.inputs.parse.outcomes import has_meaning, with_meaning
 from tracekit.inputs.parse.times.columns import Times, parse_times
@@ -40,8 +41,9 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.tables.records import NULL
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
+from tracekit.trace.provenance.marks import TimeIs
 from tracekit.trace.schema import KINDS, Type
-from tracekit.trace.trace import OUTCOME_WORD, SAME_LINE
+from tracekit.trace.trace import OUTCOME_WORD, SAME_LINE, TIME_IS
 from tracekit.vocabulary import NAMES
 from tracekit.vocabulary.paxos import BALLOTS, is_no_ballot, split_ballot
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
@@ -137,6 +139,10 @@ class Translator:
             columns["time_ns"] = self._note_times(
                 batch, "time_ns", self.line_times.take(batch.rows)
             )
+        if constants.get(WHOLE) == "whole" and (meaning := self._explain_time(batch, columns)):
+            columns[TIME_IS] = Values.constant(meaning.value, size)
+            if meaning is TimeIs.START:
+                columns["time_ns"] = columns.pop("start")
 
         # Its index and term identify an entry.
         if "entry_term" in columns and "smr.command" not in columns:
@@ -163,6 +169,25 @@ class Translator:
             positions = columns[listed].map(_list_positions)
             return replace(events, columns=columns | {listed: positions}).for_each(listed)
         return events
+
+    def _explain_time(self, batch: Batch, columns: Mapping[str, Values]) -> TimeIs | None:
+        """Returns what the time of a whole call means, or None if it is surely the call's end."""
+        description = self.description
+        marked = description.times_of(batch.line, batch.clause)
+        if description.has_transactions or "time" in marked:
+            return None
+        if "start" in columns:
+            has_ends = any(len(description.times_of(*event)) > 1 for event in description.events)
+            end = columns.get("time_ns", columns["start"])
+            has_ends |= not np.array_equal(end.integers(), columns["start"].integers())
+            return None if has_ends else TimeIs.START
+        if "time_ns" not in columns:
+            return None
+        if "duration" in columns:
+            return TimeIs.UNMARKED_WITH_DURATION
+        # A line with a result was written after its call.
+        has_result = batch.clause.name in READS or {"answer", OUTCOME_WORD} & columns.keys()
+        return None if has_result else TimeIs.UNMARKED
 
     def _for_each_entry(self, batch: Batch, events: Events) -> Events:
         """Makes an event for each index of each range."""

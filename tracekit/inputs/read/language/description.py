@@ -18,6 +18,7 @@ from tracekit.inputs.read.language.line import EVERY_LINE, REFERENCE, Clause, Li
 from tracekit.inputs.read.language.verbs import HEADER, short_verbs
 from tracekit.trace.schema import FIELD, Type
 from tracekit.vocabulary import find_field, find_vocabulary
+from tracekit.vocabulary.lock import RELEASES
 from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 from tracekit.vocabulary.verbs import TRANSACTION_VERBS
 lazy from tracekit.inputs.read.tables.selectors import parse_selector
@@ -133,6 +134,20 @@ class Description:
     def fields_of(self, line: Line, clause: Clause) -> set[str]:
         """Returns the names that have a value in the lines of a clause."""
         return {*line.placeholders, *clause.settings, *self.defaults, *self.of_headers}
+
+    def times_of(self, line: Line, clause: Clause) -> set[str]:
+        """Returns those of `time`, `start` and `took` that are marked in the lines of a clause."""
+        fields = map(TIME_FIELD.fullmatch, self.fields_of(line, clause))
+        return {field["role"] for field in fields if field}
+
+    @cached_property
+    def has_late_releases(self) -> bool:
+        """Whether some release has neither a marked time nor ``logged=first``."""
+        return any(
+            not clause.is_logged_first and "time" not in self.times_of(line, clause)
+            for line, clause in self.events
+            if clause.verb.constants.get("name") in RELEASES
+        )
 
     def settings_of(self, line: Line, clause: Clause) -> dict[str, str]:
         """Returns a clause's settings, and those for every line that it does not overrule."""

@@ -21,6 +21,7 @@ from tracekit.inputs.read.language.verbs import (
     verb_names,
 )
 from tracekit.trace.provenance.accounts import MEANING_WORD
+from tracekit.vocabulary.lock import RELEASES
 from tracekit.vocabulary.verbs import Verb
 
 ARROW = "=>"
@@ -48,6 +49,7 @@ class Clause:
 
     outcomes: what settings such as ``fail_if=NotLeader`` say that words mean, in lower case.
     data_field: a field such as `status` that is not an outcome in this reading of the log.
+    is_logged_first: whether ``logged=first`` says that a release is logged before it is made.
     """
 
     name: str
@@ -55,6 +57,7 @@ class Clause:
     settings: Mapping[str, str]
     outcomes: Mapping[str, Meaning]
     data_field: str = ""
+    is_logged_first: bool = False
 
     @property
     def is_event(self) -> bool:
@@ -216,7 +219,10 @@ def _build_clause(name: str, verb: Verb, settings: Mapping[str, str]) -> Clause:
         if setting in settings
         for word in settings[setting].split(",")
     }
-    return Clause(name, verb, fields, outcomes)
+    is_logged_first = verb.constants.get("name") in RELEASES and fields.get("logged") == "first"
+    if is_logged_first:
+        del fields["logged"]
+    return Clause(name, verb, fields, outcomes, is_logged_first=is_logged_first)
 
 
 def _unknown_verb(word: str, template: str, at: str) -> TracekitError:

@@ -22,7 +22,7 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.account import CONTENT
 from tracekit.inputs.read.tables.as_text import SAMPLE
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import LABEL, OUTCOME_WORD, Trace
+from tracekit.trace.trace import LABEL, OUTCOME_WORD, TIME_IS, Trace
 from tracekit.vocabulary import summarize
 from tracekit.vocabulary.history import describe_step, meaning_of
 
@@ -112,7 +112,9 @@ class Sample:
         if "smr.command" in fields:
             fields.setdefault("name", "smr.apply")
         summary = summarize(fields, kind.label)
-        unsaid = [name for name in fields if "." in name and name not in (LABEL, OUTCOME_WORD)]
+        unsaid = [
+            name for name in fields if "." in name and name not in (LABEL, OUTCOME_WORD, TIME_IS)
+        ]
         summary = summary or " ".join(
             ["has" if unsaid else "takes a step", *_spell(fields, unsaid)]
         )

@@ -3,13 +3,14 @@
 It pairs responses with requests, and splits a whole call into its two events.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat
+from tracekit.base.statements import Assumed
 from tracekit.english.absence import EMPTY_SLOT, NIL
 from tracekit.english.calls import DELETES
 from tracekit.english.outcomes import (
@@ -21,6 +22,7 @@ from tracekit.english.outcomes import (
 )
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
+from tracekit.inputs.parse.times.columns import Times
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, mark_same_line, select
@@ -32,7 +34,9 @@ from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.records import NULL
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
-from tracekit.trace.trace import OUTCOME_WORD
+from tracekit.trace.provenance.guesses import Guess
+from tracekit.trace.provenance.marks import TimeIs
+from tracekit.trace.trace import OUTCOME_WORD, TIME_IS
 
 _SAYS_NIL = rf"(?i)(?:^|[^\w.:-]|\D:)(?:{NIL}|{NOT_FOUND}|{DELETES}|nothing)(?:$|\W)|{EMPTY_SLOT}"
 
@@ -106,6 +110,29 @@ def _may_be_error(label: str) -> bool:
     if meaning is Meaning.PRESUMED_NIL:
         return not MISSING_KEY.search(word)
     return meaning is Meaning.PRESUMED_FAIL or (meaning.is_presumed and sounds_like_failure(word))
+
+
+def infer_starts(events: Events, times: Mapping[str, Sequence[Times]], guesses: Guesses) -> Events:
+    """Takes unmarked times for starts if they fall, but time plus duration never does.
+
+    An access log is written like that: a line has the start of its call, and is written at the end.
+    """
+    is_open = events.columns[TIME_IS].among((TimeIs.UNMARKED_WITH_DURATION,))
+    if not is_open.any():
+        return events
+    time = events.columns["time_ns"]
+    starts = time.integers()[is_open]
+    ends = starts + events.columns["duration"].integers()[is_open]
+    rounding = sum(max(one.step for one in times[name]) for name in ("time_ns", "duration"))
+    if not (np.diff(starts) < -rounding).any() or (np.diff(ends) < -rounding).any():
+        return events
+
+    evidence = "the times fall, but time plus duration never does"
+    chosen = "a line's time is the start of its call"
+    guesses.made.append(Guess(Assumed.READER, chosen, evidence, "mark it as {start}"))
+    columns = {**events.columns, "start": time.only(is_open).or_else(events.column("start"))}
+    columns |= {name: columns[name].only(~is_open) for name in ("time_ns", TIME_IS)}
+    return select(replace(events, columns=columns), np.arange(len(is_open)))
 
 
 def complete_calls(
@@ -281,7 +308,7 @@ def _split(events: Events, log: DescribedLog, steps: Mapping[str, int], guesses:
 
     # No two lines count as copies.
     table = LogTable(log.numbers[events.rows], pa.array(np.arange(len(is_read))), {})
-    split = operations_as_events(
-        columns, {**steps, "end": steps.get("time_ns", 1)}, table, Rejects(""), guesses
-    )
+    step = steps.get("time_ns", 1)
+    steps = {"start": step, **steps, "end": step}
+    split = operations_as_events(columns, steps, table, Rejects(""), guesses)
     return replace(split, rows=events.rows[split.rows])

@@ -21,6 +21,7 @@ from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_p
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate
 from tracekit.inputs.read.descriptions.operations.calls import (
     complete_calls,
+    infer_starts,
     take_process_from_call,
 )
 from tracekit.inputs.read.descriptions.operations.transactions import (
@@ -41,10 +42,16 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.order.precedence.real_time import break_ties
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.join import without_line_order
-from tracekit.trace.provenance.marks import DESCRIBED, NO_TXN, ONE_LINE_CALLS, UNLINKED
+from tracekit.trace.provenance.marks import (
+    DESCRIBED,
+    LATE_RELEASES,
+    NO_TXN,
+    ONE_LINE_CALLS,
+    UNLINKED,
+)
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import TIME_IS, Trace
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 
 FROM_OUTSIDE = {"crash": "fault.kill", "restart": "fault.kill-end"}
@@ -69,6 +76,8 @@ def build_run(
         events = _as_faults_if_of_tester(events)
     if not description.evidence.isdisjoint(("paxos.ballot", "paxos.value")):
         guesses.made += doubt_instances(events, description, log)
+    if TIME_IS in events.columns and log.scope.is_whole:
+        events = infer_starts(events, translator.times, guesses)
     events = _on_one_axis(events, translator, guesses)
     if "f" in events.columns and description.has_transactions:
         events = group_statements(events, log, has_begins=description.has("txn-begin"))
@@ -186,6 +195,8 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
     )
     if any("f" in clause.verb.constants for _, clause in description.events):
         marks[ONE_LINE_CALLS] = True
+    if description.has_late_releases:
+        marks[LATE_RELEASES] = True
     evidence = description.evidence
     if "commit.txn" not in evidence and not evidence.isdisjoint(("commit.vote", "commit.decision")):
         marks[NO_TXN] = True

@@ -80,6 +80,7 @@ from tracekit.trace.trace import (
     DIGITS,
     OUTCOME_WORD,
     SAME_LINE,
+    TIME_IS,
     VALUE_SPELLING,
     Trace,
     csv_metadata_columns,
@@ -89,7 +90,7 @@ from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-csv"
 EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
-OWN_COLUMNS = (CSV_ESCAPED, CSV_METADATA, OUTCOME_WORD, SAME_LINE)
+OWN_COLUMNS = (CSV_ESCAPED, CSV_METADATA, OUTCOME_WORD, SAME_LINE, TIME_IS)
 MAX_HEADER = 1 << 20
 INTEGER = r"^-?(0|[1-9][0-9]{0,18})$"
 NUMBER = r"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$|^-?inf$|^nan$"
