@@ -27,6 +27,15 @@ from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.provenance.marks import TimeIs
 from tracekit.trace.trace import TIME_IS, Trace
 
+MARK_TIME = (
+    "mark the time as {start}, or as {start...} if it has blanks",
+    "mark it as {time} or {time...}",
+)
+MAP_TIME = (
+    "map the time as `start`, and give each call a `duration`",
+    "delete `drafted = true` from the mapping",
+)
+
 
 def guess_ends(execution: Execution) -> Iterator[Guess]:
     """Yields the guess that unmarked times are ends, unless the log rules out that they are starts."""
@@ -37,16 +46,16 @@ def guess_ends(execution: Execution) -> Iterator[Guess]:
     times = _shift_calls(execution)
     if times is None and time_is.code(TimeIs.UNMARKED) < 0:
         return
+    as_start, as_end = MARK_TIME if trace.run.is_described else MAP_TIME
     other = Alternative(
         "it is the start",
-        "no template says so",
-        "mark the time as {start}, or as {start...} if it has blanks",
+        "nothing declares that",
+        as_start,
         partial(_as_starts, trace, times),
         reverses=(VIOLATION,),
         fields=("time_ns",),
     )
-    declare = "mark the time as {time}, or as {time...} if it has blanks"
-    yield Guess(Assumed.READER, "a line's time is the end of its call", "assumed", declare, [other])
+    yield Guess(Assumed.READER, "a line's time is the end of its call", "assumed", as_end, [other])
 
 
 def _shift_calls(execution: Execution) -> Int64 | None:

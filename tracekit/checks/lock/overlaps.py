@@ -92,7 +92,8 @@ WHY = (
         "{first} may have released the lock before it logged that, "
         f"by up to {duration(LOGGING_DELAY_NS)}",
     ).with_step(
-        "log each release before you make it, and declare that with logged=first after the verb"
+        "log each release before you make it, and say so: add logged=first after the verb, "
+        "or in a guessed mapping delete `drafted = true`"
     ),
     Statement(
         Why.AMBIGUOUS,

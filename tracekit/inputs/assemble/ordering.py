@@ -11,7 +11,7 @@ from pathlib import Path
 from tracekit.base.locations import parse_place
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.parse.times.looks import CLOCK, NAME, SINCE_1970
-from tracekit.order.precedence.evidence import Evidence
+from tracekit.order.precedence.evidence import FULL_BUFFER, Evidence
 from tracekit.order.precedence.real_time import doubt_order, physical_clock, settle_order
 from tracekit.order.precedence.reordering import has_fact
 from tracekit.trace.join import has_line_order
@@ -52,7 +52,10 @@ def doubt_chunk(chunk: Trace, file: Path) -> list[Guess]:
     """Questions the order of a piece by the times that its reader has left unread."""
     if len(chunk) < 2 or physical_clock(chunk) or ("index" in chunk and not has_line_order(chunk)):
         return []
-    return doubt_order(chunk, partial(_gather, file=file))
+    gather = partial(_gather, file=file)
+    if len(chunk) < 2 * FULL_BUFFER and has_line_order(chunk) and gather(chunk) is None:
+        return []  # A few lines of any log may look like blocks.
+    return doubt_order(chunk, gather)
 
 
 def _gather(log: Trace, file: Path | None = None) -> Evidence | None:

@@ -173,8 +173,11 @@ def find_buffers(process: Codes) -> Int64:
     last[process[starts]] = starts
     is_full = sizes >= FULL_BUFFER
     is_rest = starts == last[process[starts]]
-    is_long = np.bincount(process)[process[starts]] >= MIN_BLOCK
-    return starts if (is_long & (is_full | is_rest)).all() else starts[:0]
+
+    # A full buffer may end inside a line, whose pieces then seem to name other processes.
+    is_rare = np.bincount(process)[process[starts]] < MIN_BLOCK
+    fits = np.where(is_rare, is_full.sum() > 1, is_full | is_rest)
+    return starts if fits.all() else starts[:0]
 
 
 def may_have_seams(process: Codes) -> bool:

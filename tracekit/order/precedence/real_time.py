@@ -319,12 +319,14 @@ def _doubt_blocks(trace: Trace) -> Trace:
     """
     if not needs_real_time(trace) and "lock.acquire" not in trace.names:
         return trace
+    if not any(account.is_mapped or account.is_described for account in trace.accounts):
+        return trace  # One recorder writes a known format, such as a Jepsen history.
     rows = np.flatnonzero(np.diff(number_lines(trace), prepend=-1))
     starts = rows[find_buffers(trace.process[rows])]
     if len(starts) < 2:
         return trace
     place = trace.place(int(starts[1]))
-    return _keep_apart(trace, f"each process's lines come in a block, as from a buffer ({place})")
+    return _keep_apart(trace, f"they come in blocks, as buffered output does (see {place})")
 
 
 def _doubt_shuffled(trace: Trace) -> Trace:

@@ -140,11 +140,10 @@ class Description:
         fields = map(TIME_FIELD.fullmatch, self.fields_of(line, clause))
         return {field["role"] for field in fields if field}
 
-    @cached_property
-    def has_late_releases(self) -> bool:
-        """Whether some release has neither a marked time nor ``logged=first``."""
+    def has_late_releases(self, *, is_drafted: bool) -> bool:
+        """Whether some release has neither ``logged=first`` nor a time that the user has marked."""
         return any(
-            not clause.is_logged_first and "time" not in self.times_of(line, clause)
+            not clause.is_logged_first and (is_drafted or "time" not in self.times_of(line, clause))
             for line, clause in self.events
             if clause.verb.constants.get("name") in RELEASES
         )

@@ -195,7 +195,7 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
     )
     if any("f" in clause.verb.constants for _, clause in description.events):
         marks[ONE_LINE_CALLS] = True
-    if description.has_late_releases:
+    if description.has_late_releases(is_drafted=mapping.drafted):
         marks[LATE_RELEASES] = True
     evidence = description.evidence
     if "commit.txn" not in evidence and not evidence.isdisjoint(("commit.vote", "commit.decision")):

@@ -29,9 +29,11 @@ from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching, numbers_of
 from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import index_from_line_order
+from tracekit.trace.provenance.marks import LATE_RELEASES
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import LABEL, OUTCOME_WORD, RECORD_KEY, Trace
 from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary.lock import RELEASES
 
 OP_NAME = "tracekit.op"
 """In the trace of a chunk, the strings that `op` numbers. The numbers are valid only in that
@@ -70,6 +72,9 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     if events.error_ns:
         skew_ns = run.bounds.get("skew_ns", 0) + events.error_ns
         run = replace(run, bounds={**run.bounds, "skew_ns": skew_ns})
+
+    if mapping.drafted and not mapping.lines and events.column("name").among(RELEASES).any():
+        run = replace(run, other={**run.other, LATE_RELEASES: True})
 
     at = str(path)
     is_guessed = mapping.drafted and "vclock" in columns and _are_lists(events.columns["vclock"])

@@ -13,6 +13,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Key, Statement
 from tracekit.base.words import duration
 from tracekit.english.labels import CLIENT
+from tracekit.history import intervals
 from tracekit.history.sessions import READS
 from tracekit.inputs.parse.values import Codes, Values
 from tracekit.inputs.read.accounts.rejects import Rejects
@@ -24,7 +25,9 @@ from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.guesses import VIOLATION
+from tracekit.trace.provenance.marks import TimeIs
 from tracekit.trace.schema import KINDS
+from tracekit.trace.trace import TIME_IS
 
 THREAD = re.compile(r"(?i)\[ *(?:main|[\w-]{0,40}thread[\w-]{0,40}) *\]")
 INVOKED = ("process", "f", "key")
@@ -126,6 +129,10 @@ def operations_as_events(
     """
     rows = np.arange(len(table))
     error_ns = 0
+    mapping = guesses.mapping
+    is_guessed_prose = mapping.drafted and not mapping.lines and mapping.layout.kind == "text"
+    if is_guessed_prose and columns.keys().isdisjoint(("start", "transaction")):
+        columns[TIME_IS] = _mark_open_times(columns)
     if {"start", "duration"} & columns.keys():
         stamp = "start" if "start" in columns else "end"
         columns["start"], columns["end"], error_ns = _times(columns, resolutions)
@@ -143,6 +150,15 @@ def operations_as_events(
     sentence = f"operation times computed from durations are accurate to {duration(error_ns)}"
     assumed = [Statement(Assumed.READER, sentence, error_ns=error_ns)] if error_ns else []
     return Events(rows[events.rows], events.columns, tuple(assumed), error_ns)
+
+
+def _mark_open_times(columns: Mapping[str, Values]) -> Values:
+    """Marks the calls whose line may show their start, although a draft takes it for their end."""
+    size = len(columns["f"])
+    if "duration" in columns:
+        return Values.constant(TimeIs.UNMARKED_WITH_DURATION.value, size)
+    is_update = columns["f"].among(intervals.WRITES)
+    return Values.constant(TimeIs.UNMARKED.value, size).only(is_update)
 
 
 def _one_after_another(
