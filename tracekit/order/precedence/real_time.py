@@ -326,7 +326,7 @@ def _doubt_blocks(trace: Trace) -> Trace:
     if len(starts) < 2:
         return trace
     place = trace.place(int(starts[1]))
-    return _keep_apart(trace, f"they come in blocks, as buffered output does (see {place})")
+    return _keep_apart(trace, f"the output looks buffered, with a second block at {place}")
 
 
 def _doubt_shuffled(trace: Trace) -> Trace:

@@ -127,16 +127,18 @@ def test_a_write_may_last_until_its_clients_next_call(judge):
 
 
 def test_an_accepted_guess_allows_for_a_write_that_is_logged_first():
-    log = stamp(*LOGGED_FIRST).replace("ann", "client1").replace("bob", "client2")
-    code, output = analyze(log, options="--accept")
+    log = (
+        stamp(*LOGGED_FIRST, "233 bob get x 2").replace("ann", "client1").replace("bob", "client2")
+    )
+    code, output = analyze(log, options="--accept -v")
     assert code == UNKNOWN
     assert "a line's time is the end of its call" in output
 
 
 def test_an_accepted_guess_doubts_blocks():
-    code, output = analyze(turns(("w1", 4), ("w2", 4)), options="--accept")
+    code, output = analyze(turns(("worker1", 4), ("worker2", 4)), options="--accept -v")
     assert code == UNKNOWN
-    assert "as buffered output does" in output
+    assert "the output looks buffered" in output
 
 
 @pytest.mark.parametrize(("mark", "expected"), [("time", VIOLATED), ("start", UNKNOWN)])

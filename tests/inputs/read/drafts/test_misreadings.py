@@ -131,7 +131,9 @@ def variants(result: Row, *, is_nested: bool = True) -> list[Row]:
     ],
 )
 def test_members_names_are_kinds(result: Row, exit_code: int, is_nested: bool) -> None:
-    assert analyze_saved(variants(result, is_nested=is_nested)).exit_code == exit_code
+    assert (
+        analyze_saved(variants(result, is_nested=is_nested), order="lines").exit_code == exit_code
+    )
 
 
 @pytest.mark.parametrize("is_nested", [True, False])
