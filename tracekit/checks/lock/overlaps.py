@@ -485,7 +485,9 @@ def _logged_late(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> B
     """
     locks = holdings.locks
     time = holdings.time
-    if not locks.trace.run.marks.has_late_releases or not time.clock:
+    # A table's times 1, 2, 3 only count its steps, although they are read as nanoseconds.
+    has_clock = time.reading.max() > LOGGING_DELAY_NS
+    if not locks.trace.run.marks.has_late_releases or not has_clock:
         return np.zeros(len(which), np.bool_)
     events = holdings.events
     releases = events[locks.named(*RELEASES)[events.at] & (events.holder == events.process)]
