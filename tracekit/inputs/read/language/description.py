@@ -19,6 +19,7 @@ from tracekit.inputs.read.language.mapping import TIME_SOURCE
 from tracekit.inputs.read.language.verbs import HEADER, short_verbs
 from tracekit.trace.schema import FIELD, Type
 from tracekit.vocabulary import find_field, find_vocabulary
+from tracekit.vocabulary.lock import RELEASES
 from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 from tracekit.vocabulary.verbs import TRANSACTION_VERBS
 lazy from tracekit.inputs.read.tables.selectors import parse_selector
@@ -134,6 +135,19 @@ class Description:
     def fields_of(self, line: Line, clause: Clause) -> set[str]:
         """Returns the names that have a value in the lines of a clause."""
         return {*line.placeholders, *clause.settings, *self.defaults, *self.of_headers}
+
+    def times_of(self, line: Line, clause: Clause) -> set[str]:
+        """Returns those of `time`, `start` and `took` that are marked in the lines of a clause."""
+        fields = map(TIME_FIELD.fullmatch, self.fields_of(line, clause))
+        return {field["role"] for field in fields if field}
+
+    def has_late_releases(self, *, is_drafted: bool) -> bool:
+        """Whether some release has neither ``logged=first`` nor a time that the user has marked."""
+        return any(
+            not clause.is_logged_first and (is_drafted or "time" not in self.times_of(line, clause))
+            for line, clause in self.events
+            if clause.verb.constants.get("name") in RELEASES
+        )
 
     def settings_of(self, line: Line, clause: Clause) -> dict[str, str]:
         """Returns a clause's settings, and those for every line that it does not overrule."""
