@@ -17,6 +17,7 @@ the rows which it drops do not matter to later events. Where it cannot, the resu
 
 - A new event refers to something that was dropped (`_doubt_touch`).
 - A violation involves only kept rows, or would vanish if a *spare* row were counted.
+- The times come from several clocks, and a write in another window could explain a violation.
 - More rows must be kept than fit in memory, or a process's events are out of order (`stop`).
 
 Read `Windows.feed` first, then `_judge`.
@@ -49,12 +50,15 @@ from tracekit.analysis.parts.rows import (
     without_columns,
 )
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, Windower
+from tracekit.analysis.parts.splitters.registers import repeats_values
 from tracekit.analysis.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Key, Statement, Why, facts_of, without_key
+from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.columns import Column
+from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -65,6 +69,11 @@ NEW, SETTLED, OPEN, SPARE = range(4)
 for its receive; or it may explain a later event, as an operation with an unknown outcome does."""
 MAX_LISTED = 2000
 """How many violations are described in order to tell the new ones from those of the kept rows."""
+OTHER_CLOCKS = "if the logs' clocks differ, a write in another part of the run may explain it"
+ONE_CLOCK_OR_WHOLE = (
+    "--skew 0, if the logs share one clock",
+    "check the run as a whole: raise --max-memory, and leave out --engine and --follow",
+)
 
 
 @dataclass
@@ -209,11 +218,21 @@ class Windows:
         # so the checks must.
         is_whole_run = final and not self.forgot
         deferred = still_open if is_whole_run else still_open | _were_judged(state)
-        results = self._judge_new(rows, execution, deferred, job, final)
-        results = {
-            name: self._add_doubts(name, result, window, carry, still_open)
-            for name, result in results.items()
-        }
+
+        def judge_rows(some: Trace, as_run: Execution) -> dict[str, CheckResult]:
+            return {
+                name: self._add_doubts(name, result, window, carry, still_open)
+                for name, result in self._judge_new(some, as_run, deferred, job, final).items()
+            }
+
+        results = judge_rows(rows, execution)
+        is_violated = any(result.violations for result in results.values())
+        if is_violated and carry.may_lack_calls and not is_whole_run:
+            sure = {}
+            if not repeats_values(whole_run(execution)):
+                partial = replace(rows, run=rows.run.with_mark(SAMPLED, OTHER_CLOCKS))
+                sure = judge_rows(partial, self._as_execution(partial, job, final=final))
+            results = {name: _only_sure(one, sure.get(name)) for name, one in results.items()}
 
         self._retract(carry, execution.trace)
         findings = findings_of(execution.trace, results, self.names, self.splitter, job)
@@ -440,6 +459,17 @@ def _withdraw(
         reasons=(*result.reasons, reason),
         suspected=result.suspected or tuple(suspects[:1]),
     )
+
+
+def _only_sure(result: CheckResult, sure: CheckResult | None) -> CheckResult:
+    """Returns the violations that stand whichever calls the window lacks, or else a suspect."""
+    if not result.violations:
+        return result
+    if sure is not None and sure.violations:
+        return sure
+    why = Statement(Why.OTHER_PART, f"But {OTHER_CLOCKS}.")
+    result = replace(result, tried=(*result.tried, *ONE_CLOCK_OR_WHOLE))
+    return _withdraw(result, why, suspects=result.violations, certain=())
 
 
 def _postpone(result: CheckResult, part: Trace, still_open: Bool) -> CheckResult:

@@ -13,16 +13,32 @@ operation, and everything before it is forgotten.
 
 An update whose outcome is unknown may take effect at any later time, but only once. It stays as it
 is if nothing that is forgotten can have needed it, and is *spare* if something may have.
+
+Fences go by the recorded times, which is enough for a pass. But if the logs' clocks differ, the
+write that a read saw may be forgotten or yet to come, however much is kept. A violation then counts
+only if it stands whichever calls the window lacks, and that takes distinct values.
 """
 
 import numpy as np
 
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, last_of_each
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, order_by
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    combine_codes,
+    concat,
+    factorize,
+    isin,
+    order_by,
+    unique,
+)
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.history import History, history_of
+from tracekit.checks.rules.gaps import whole_run
+from tracekit.execution import Execution
 from tracekit.history.models import ANY, COMPUTED, Actions
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, client_rows
+from tracekit.order.physical_clocks.clock_sources import count_sources
 
 NO_FENCE = BEGINNING
 AFTER_UNKNOWN = 8
@@ -81,7 +97,23 @@ def carry_registers(window: Window) -> Carry:
         touches={OPERATIONS: _rows_of(window, operations, late) | _answers_given_up(window)},
         spare=_rows_of(window, operations, spare),
         retract={"*": None} if late.any() else {},
+        may_lack_calls=has_several_clocks(whole_run(window.execution)),
     )
+
+
+def has_several_clocks(run: Execution) -> bool:
+    """Whether the clients' times come from several sources, and nothing bounds their offsets."""
+    operations = run.operations
+    is_unbounded = operations.real_time.assumed and run.options.skew_ns is None
+    return is_unbounded and count_sources(run.trace, operations.process) > 1
+
+
+def repeats_values(run: Execution) -> bool:
+    """Whether two updates store the same value in a register."""
+    history = run.derive(history_of)
+    actions = history.actions
+    stored = combine_codes(history.keys[0][actions.operation], actions.effect)[actions.effect >= 0]
+    return len(unique(stored)) < len(stored)
 
 
 def _rows_of(window: Window, operations: Operations, chosen: Bool) -> Bool:
