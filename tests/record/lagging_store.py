@@ -37,7 +37,7 @@ def serve(lag_ns):
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Replica) as server:
         server.daemon_threads = True
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        print(server.server_address[1], flush=True)
+        sys.stdout.write(f"{server.server_address[1]}\n")
         sys.stdin.read()
 
 
@@ -55,10 +55,11 @@ def call(port, name, offset_ns, path):
             store.sendall(line.encode())
             result = json.loads(responses.readline())
             record("ok", fields | {"value": result})
-            print(json.dumps(result), flush=True)
+            sys.stdout.write(f"{json.dumps(result)}\n")
 
 
 if __name__ == "__main__":
+    sys.stdout.reconfigure(line_buffering=True)
     match sys.argv[1:]:
         case ["serve", lag_ns]:
             serve(int(lag_ns))

@@ -340,6 +340,11 @@ class Outline:
     is_only_part: bool = field(default=False, kw_only=True)
     lost_send: Statement | None = field(default=None, kw_only=True)
 
+    @property
+    def may_hide_offsets(self) -> bool:
+        """Whether a response in another part, or any later event, may refute one clock."""
+        return not self.is_only_part and (not self.events or Kind.OK in self.sample.kind)
+
 
 @dataclass(frozen=True, eq=False)
 class Trace:

@@ -34,11 +34,10 @@ from tracekit.base.arrays import (
 )
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.history import History, history_of
-from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
 from tracekit.history.models import ANY, COMPUTED, Actions
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, client_rows
-from tracekit.order.physical_clocks.clock_sources import count_sources
+from tracekit.order.physical_clocks.shared_clock import are_unbounded_sources
 
 NO_FENCE = BEGINNING
 AFTER_UNKNOWN = 8
@@ -90,6 +89,10 @@ def carry_registers(window: Window) -> Carry:
     spare = abandoned & is_before_fence
     spare[actions.operation[past.maybe_needed]] = True
 
+    sample = trace.whole
+    clients = unique(sample.process[client_rows(sample)])
+    has_offsets = are_unbounded_sources(sample, clients, window.execution.options.skew_ns)
+
     late = _listed_late(window, operations, time, horizon)
     return Carry(
         keep=_rows_of(window, operations, keep) | recent,
@@ -97,15 +100,8 @@ def carry_registers(window: Window) -> Carry:
         touches={OPERATIONS: _rows_of(window, operations, late) | _answers_given_up(window)},
         spare=_rows_of(window, operations, spare),
         retract={"*": None} if late.any() else {},
-        may_lack_calls=has_several_clocks(whole_run(window.execution)),
+        may_lack_calls=has_offsets and operations.real_time.column == "time_ns",
     )
-
-
-def has_several_clocks(run: Execution) -> bool:
-    """Whether the clients' times come from several sources, and nothing bounds their offsets."""
-    operations = run.operations
-    is_unbounded = operations.real_time.assumed and run.options.skew_ns is None
-    return is_unbounded and count_sources(run.trace, operations.process) > 1
 
 
 def repeats_values(run: Execution) -> bool:
