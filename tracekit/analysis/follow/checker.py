@@ -43,6 +43,7 @@ from tracekit.analysis.parts.judging import Job, judge
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.ordering import EARLIEST, readings
 from tracekit.analysis.parts.splitter import Windower
+from tracekit.analysis.parts.splitters.registers import has_offsets
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.request import Request
 from tracekit.base.arrays import Bool, Int64
@@ -385,6 +386,8 @@ class Checker:
         """Returns the violations that remain if the responses blamed so far count as unknown."""
         progress = self.progress
         tries = min(LISTED, max(MIN_TRIES, TRIED_ROWS // max(1, len(backlog))))
+        if has_offsets(backlog.outline.sample, job.options):  # Each try searches for offsets.
+            tries = MIN_TRIES
         violations: list[Violation] = []
         for _ in range(tries):
             excused = replace(windows, excused=tuple(progress.culprits), findings={})

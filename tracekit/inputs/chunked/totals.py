@@ -37,6 +37,7 @@ class Totals:
     unmatched: the notes about values in a mapping that no chunk has had, or None before the first
         chunk.
     harmless: the shapes whose lines do not count as unreadable.
+    sources: `Run.sources`, of which a chunk may know only those of its own processes.
     """
 
     def __init__(self, checkpoint: Mapping[str, Any]) -> None:
@@ -55,6 +56,7 @@ class Totals:
         )
         self.harmless: set[str] = set(checkpoint.get("harmless", ()))
         self.sampled: Any = checkpoint.get("sampled")
+        self.sources: dict[str, str] = checkpoint.get("sources", {})
 
     def checkpoint(self) -> dict[str, Any]:
         """Returns what the constructor takes."""
@@ -69,6 +71,7 @@ class Totals:
             "unmatched": self.unmatched and list(map(statement_to_json, self.unmatched)),
             "harmless": sorted(self.harmless),
             "sampled": self.sampled,
+            "sources": self.sources,
         }
 
     def add(self, chunk: Trace, used_before: Collection[str]) -> Trace:
@@ -96,7 +99,8 @@ class Totals:
         )
 
         self.sampled = self.sampled or chunk.run.marks.sampled or None
-        run = chunk.run
+        self.sources = {**self.sources, **chunk.run.sources}
+        run = replace(chunk.run, sources=self.sources)
         if self.sampled:
             run = run.with_mark(SAMPLED, self.sampled)
         return replace(

@@ -34,10 +34,12 @@ from tracekit.base.arrays import (
 )
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.history import History, history_of
-from tracekit.execution import Execution
+from tracekit.execution import Execution, Options
 from tracekit.history.models import ANY, COMPUTED, Actions
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, client_rows
 from tracekit.order.physical_clocks.shared_clock import are_unbounded_sources
+from tracekit.order.precedence.real_time import ordering_clock
+from tracekit.trace.trace import Trace
 
 NO_FENCE = BEGINNING
 AFTER_UNKNOWN = 8
@@ -89,10 +91,6 @@ def carry_registers(window: Window) -> Carry:
     spare = abandoned & is_before_fence
     spare[actions.operation[past.maybe_needed]] = True
 
-    sample = trace.whole
-    clients = unique(sample.process[client_rows(sample)])
-    has_offsets = are_unbounded_sources(sample, clients, window.execution.options.skew_ns)
-
     late = _listed_late(window, operations, time, horizon)
     return Carry(
         keep=_rows_of(window, operations, keep) | recent,
@@ -100,8 +98,16 @@ def carry_registers(window: Window) -> Carry:
         touches={OPERATIONS: _rows_of(window, operations, late) | _answers_given_up(window)},
         spare=_rows_of(window, operations, spare),
         retract={"*": None} if late.any() else {},
-        may_lack_calls=has_offsets and operations.real_time.column == "time_ns",
+        may_lack_calls=has_offsets(trace.whole, window.execution.options),
     )
+
+
+def has_offsets(sample: Trace, options: Options) -> bool:
+    """Whether the times that order a run's calls may be offset by amounts that nobody declared."""
+    if not sample.run.sources or ordering_clock(sample) != "time_ns":
+        return False
+    clients = unique(sample.process[client_rows(sample)])
+    return are_unbounded_sources(sample, clients, options.skew_ns)
 
 
 def repeats_values(run: Execution) -> bool:
