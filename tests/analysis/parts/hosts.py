@@ -44,16 +44,18 @@ def store_events(seed, *, keys=1, bug=None, operations=300, counts_alone=False):
         yield call | {"kind": "ok", "time_ns": time, "value": value}
 
 
-def lock_events(seed, *, keys=1, bug=None, operations=300):
+def lock_events(seed, *, keys=1, bug=None, operations=90):
     """Yields the events of processes that hold locks for 100 ms.
 
-    With a bug, the next holder does not wait for the release.
+    bug: whether some holders take the first lock 60 ms before the previous one has released it.
     """
     draw = random.Random(seed)
+    start = 0
     for number in range(operations):
         held = {"process": HOSTS[number % 3], "kind": "internal"}
-        held["lock.name"] = f"k{draw.randrange(keys)}"
-        start = number * (40 if bug else 102) * MS
+        is_planted = bug and 0 <= number - operations // 2 < 4
+        held["lock.name"] = f"k{0 if is_planted else draw.randrange(keys)}"
+        start += (40 if is_planted else 102) * MS
         yield held | {"name": "lock.acquire", "time_ns": start}
         yield held | {"name": "lock.leave", "time_ns": start + 100 * MS}
 

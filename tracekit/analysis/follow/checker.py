@@ -430,8 +430,10 @@ class Checker:
     def _judge_backlog(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
         # A violation is certain if no line that is still to come can precede it.
         results = _look_ahead(group, backlog.rows, job)
+        # If clocks differ, a later line may precede any call. Windows allow for that themselves.
+        is_unordered = isinstance(group, Collected) and has_offsets(job.outline.sample, job.options)
         certain = {
-            name: _settled(name, result, backlog)
+            name: [] if is_unordered and name == LINEARIZABLE else _settled(name, result, backlog)
             for name, result in results.items()
             if result.violations and name in group.names
         }

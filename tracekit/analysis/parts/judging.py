@@ -12,6 +12,7 @@ from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.verdicts.weighing import weigh
 from tracekit.analysis.whole import frozen, run_checks, with_column_guesses
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Why, has_code
 from tracekit.checks.consistency import effort
 from tracekit.checks.rules.check import Check
 from tracekit.execution import Execution, Options
@@ -22,6 +23,7 @@ from tracekit.trace.trace import RUN_SEQ, Outline, Trace
 MIN_COLLECTED = 20_000
 """After a part with this many events, its garbage is collected at once. Views refer back to their
 execution."""
+CHECK_WHOLE = "check the run as a whole: raise --max-memory, and leave out --engine and --follow"
 
 Findings = dict[str, Merged]
 """By check."""
@@ -71,7 +73,16 @@ def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, Che
 
     results = with_column_guesses(run(execution, None), execution)
     weighed = weigh(results, execution, run, job.named)
+    if execution.trace.run.sources and execution.trace.has_other_parts:
+        weighed = list(map(_suggest_whole, weighed))
     return {result.check: replace(result, rests_on=frozen(result.rests_on)) for result in weighed}
+
+
+def _suggest_whole(result: CheckResult) -> CheckResult:
+    """Adds a step if offsets between clocks explain a part, since they may not fit the others."""
+    if result.suspected and has_code(result.reasons, Why.CLOCKS_DIFFER):
+        return replace(result, tried=(*result.tried, CHECK_WHOLE))
+    return result
 
 
 def _find_checks(names: Sequence[str], options: Options) -> dict[str, Check]:

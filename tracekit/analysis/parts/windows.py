@@ -30,6 +30,7 @@ from fnmatch import fnmatchcase
 import numpy as np
 
 from tracekit.analysis.parts.judging import (
+    CHECK_WHOLE,
     Findings,
     Job,
     add_findings,
@@ -54,6 +55,7 @@ from tracekit.analysis.parts.splitters.registers import repeats_values
 from tracekit.analysis.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Key, Statement, Why, facts_of, without_key
+from tracekit.checks.offsets.wording import DECLARE
 from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation
@@ -70,10 +72,6 @@ for its receive; or it may explain a later event, as an operation with an unknow
 MAX_LISTED = 2000
 """How many violations are described in order to tell the new ones from those of the kept rows."""
 OTHER_CLOCKS = "if the logs' clocks differ, a write in another part of the run may explain it"
-ONE_CLOCK_OR_WHOLE = (
-    "--skew 0, if the logs share one clock",
-    "check the run as a whole: raise --max-memory, and leave out --engine and --follow",
-)
 
 
 @dataclass
@@ -468,7 +466,7 @@ def _only_sure(result: CheckResult, sure: CheckResult | None) -> CheckResult:
     if sure is not None and sure.violations:
         return sure
     why = Statement(Why.OTHER_PART, f"But {OTHER_CLOCKS}.")
-    result = replace(result, tried=(*result.tried, *ONE_CLOCK_OR_WHOLE))
+    result = replace(result, tried=(*result.tried, DECLARE, CHECK_WHOLE))
     return _withdraw(result, why, suspects=result.violations, certain=())
 
 
