@@ -46,6 +46,8 @@ def test_a_correct_run_whose_clocks_agree_holds(tmp_path, each_way, events, keys
 def test_a_correct_run_with_a_shifted_clock_is_not_accused(
     tmp_path, each_way, events, keys, offset_ns
 ):
-    whole, split, followed, printed = each_way(write_hosts(tmp_path, events(0, keys=keys), offset_ns))
+    whole, split, followed, printed = each_way(
+        write_hosts(tmp_path, events(0, keys=keys), offset_ns)
+    )
     assert whole is not Verdict.VIOLATED and not printed
     assert {split, followed} <= {whole, Verdict.UNKNOWN}

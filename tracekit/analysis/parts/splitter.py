@@ -183,8 +183,6 @@ class Carry:
     retract: by a glob of checks, the old rows whose violations the new rows may explain; None for
         all earlier ones.
     doubts: by a glob of checks, why windows cannot show that they hold. Their violations stand.
-    may_lack_calls: whether calls in any other window may have happened during this one, because
-        their times come from other clocks.
     """
 
     keep: Bool
@@ -194,7 +192,6 @@ class Carry:
     blank: Mapping[str, Bool] = field(default_factory=dict)
     retract: Mapping[str, Bool | None] = field(default_factory=dict)
     doubts: Mapping[str, Statement] = field(default_factory=dict)
-    may_lack_calls: bool = field(default=False, kw_only=True)
 
 
 @immutable

@@ -51,10 +51,11 @@ from tracekit.analysis.parts.rows import (
     without_columns,
 )
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, Windower
-from tracekit.analysis.parts.splitters.registers import repeats_values
+from tracekit.analysis.parts.splitters.registers import has_offsets, repeats_values
 from tracekit.analysis.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.base.arrays import Bool, Int64
-from tracekit.base.statements import Key, Statement, Why, facts_of, without_key
+from tracekit.base.statements import Key, Statement, Why, facts_of, has_code, without_key
+from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.checks.offsets.wording import DECLARE
 from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
@@ -183,7 +184,14 @@ class Windows:
     def _judge(self, rows: Trace, job: Job, final: bool) -> Findings:
         """Returns what a window adds to the findings, and keeps the rows that the next one needs."""
         self.largest = max(self.largest, len(rows))
-        execution = self._as_execution(rows, job, final=final)
+        is_whole_run = final and not self.forgot
+        may_lack_calls = (
+            LINEARIZABLE in self.names
+            and not is_whole_run
+            and has_offsets(job.outline.sample, job.options)
+        )
+        on_one_clock = replace(rows, run=replace(rows.run, sources={})) if may_lack_calls else rows
+        execution = self._as_execution(on_one_clock, job, final=final)
         if len(execution.trace) != len(rows):
             self.stop(
                 Statement(
@@ -214,7 +222,6 @@ class Windows:
         # What the checks cannot decide at an old row is left to earlier windows, and at an open row
         # to later ones. But if this window is the whole run, its splitter need not doubt anything,
         # so the checks must.
-        is_whole_run = final and not self.forgot
         deferred = still_open if is_whole_run else still_open | _were_judged(state)
 
         def judge_rows(some: Trace, as_run: Execution) -> dict[str, CheckResult]:
@@ -223,9 +230,8 @@ class Windows:
                 for name, result in self._judge_new(some, as_run, deferred, job, final).items()
             }
 
-        results = judge_rows(rows, execution)
-        is_violated = any(result.violations for result in results.values())
-        if is_violated and carry.may_lack_calls and not is_whole_run:
+        results = judge_rows(on_one_clock, execution)
+        if may_lack_calls and any(result.violations for result in results.values()):
             sure = {}
             if not repeats_values(whole_run(execution)):
                 partial = replace(rows, run=rows.run.with_mark(SAMPLED, OTHER_CLOCKS))
@@ -463,7 +469,7 @@ def _only_sure(result: CheckResult, sure: CheckResult | None) -> CheckResult:
     """Returns the violations that stand whichever calls the window lacks, or else a suspect."""
     if not result.violations:
         return result
-    if sure is not None and sure.violations:
+    if sure is not None and (sure.violations or has_code(sure.reasons, Why.CLOCKS_DIFFER)):
         return sure
     why = Statement(Why.OTHER_PART, f"But {OTHER_CLOCKS}.")
     result = replace(result, tried=(*result.tried, DECLARE, CHECK_WHOLE))

@@ -33,10 +33,12 @@ from tracekit.base.arrays import (
     unique,
 )
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.history import History, history_of
 from tracekit.execution import Execution, Options
 from tracekit.history.models import ANY, COMPUTED, Actions
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, client_rows
+from tracekit.order.physical_clocks.clock_sources import are_uptimes
 from tracekit.order.physical_clocks.shared_clock import are_unbounded_sources
 from tracekit.order.precedence.real_time import ordering_clock
 from tracekit.trace.trace import Trace
@@ -46,6 +48,11 @@ AFTER_UNKNOWN = 8
 """An update whose outcome is unknown usually takes effect soon. So many operations lie between it
 and a fence."""
 OPERATIONS = Forgotten("the operations that overlap it")
+UPTIMES = Statement(
+    Why.CLOCKS_DIFFER,
+    "the times are not dates, so each log may count from its own start (--skew 0 declares one clock)",
+    excusable=False,
+)
 
 
 def carry_registers(window: Window) -> Carry:
@@ -91,6 +98,7 @@ def carry_registers(window: Window) -> Carry:
     spare = abandoned & is_before_fence
     spare[actions.operation[past.maybe_needed]] = True
 
+    has_uptimes = has_offsets(trace.whole, window.execution.options) and are_uptimes(trace)
     late = _listed_late(window, operations, time, horizon)
     return Carry(
         keep=_rows_of(window, operations, keep) | recent,
@@ -98,7 +106,7 @@ def carry_registers(window: Window) -> Carry:
         touches={OPERATIONS: _rows_of(window, operations, late) | _answers_given_up(window)},
         spare=_rows_of(window, operations, spare),
         retract={"*": None} if late.any() else {},
-        may_lack_calls=has_offsets(trace.whole, window.execution.options),
+        doubts={"*": UPTIMES} if has_uptimes else {},
     )
 
 
