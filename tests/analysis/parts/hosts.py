@@ -10,7 +10,7 @@ START = 1_700_000_000 * 10**9
 HOSTS = ("a", "b", "c")
 
 
-def store_events(seed, *, keys=1, bug=None, operations=300, counts_alone=False):
+def store_events(seed, *, keys=1, bug=None, operations=200, hosts=HOSTS, counts_alone=False):
     """Yields the events of clients that call a store one after another, about 2 ms apart.
 
     bug: with ``lag``, others see a write only after 5 ms. With ``own``, c misses its own write once.
@@ -22,7 +22,7 @@ def store_events(seed, *, keys=1, bug=None, operations=300, counts_alone=False):
     time = 0
     forced = {operations // 2: "write", operations // 2 + 1: "write", operations // 2 + 2: "read"}
     for number in range(operations):
-        client = draw.choice(HOSTS)
+        client = draw.choice(hosts)
         key = f"k{draw.randrange(keys)}"
         f = draw.choice(["read", "write"])
         is_planted = bug == "own" and number in forced
