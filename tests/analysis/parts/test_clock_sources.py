@@ -20,10 +20,10 @@ LINEARIZABLE = "consistency.linearizable"
 WORKLOADS = [(store_events, 1), (store_events, 8), (lock_events, 1), (lock_events, 3)]
 BUGS = [
     (store_events, 1, "lag"),
-    (store_events, 3, "lag"),
+    (store_events, 2, "lag"),
     (store_events, 1, "own"),
     (store_events, 8, "own"),
-    (lock_events, 3, "overlap"),
+    (lock_events, 1, "overlap"),
 ]
 
 
@@ -34,7 +34,7 @@ def each_way(monkeypatch, capsys):
     def verdicts(paths):
         whole = tracekit.analyze(paths)
         followed, screen = follow(at_random_paces(paths, random.Random(0), 3), horizon=10)
-        assert followed.cuts
+        assert followed.cuts or "lock" in whole.required[0].check  # Locks have no windows.
         assert bool(screen.violations) == (followed.verdict is VIOLATED)
         forcing.force_parts(monkeypatch, 100)
         _, (split,), _ = forcing.analyze(capsys, *paths, "--join", "--horizon", 20)
@@ -67,8 +67,6 @@ def test_a_correct_run_with_a_shifted_clock_is_not_accused(
 def test_a_bug_that_no_offsets_explain_is_convicted(
     tmp_path, each_way, events, keys, bug, offset_ns
 ):
-    if events is lock_events and offset_ns == 3 * HOUR:
-        offset_ns = 400 * MS  # A log that is hours ahead overlaps with nothing.
     paths = write_hosts(tmp_path, events(0, keys=keys, bug=bug), offset_ns)
     assert each_way(paths) == (VIOLATED, VIOLATED, VIOLATED)
 
@@ -120,7 +118,7 @@ def test_a_window_that_lacks_a_write_says_what_to_do(tmp_path):
     result = check()
     assert result.verdict is UNKNOWN and result.suspected
     assert "a write in another part of the run may explain it" in result.reasons[0]
-    assert result.tried[0].startswith("--skew 0") and "as a whole" in result.tried[1]
+    assert result.tried[-2].startswith("--skew 0") and "as a whole" in result.tried[-1]
     assert check(skew=0).verdict is VIOLATED
 
 

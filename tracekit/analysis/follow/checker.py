@@ -387,7 +387,7 @@ class Checker:
         progress = self.progress
         tries = min(LISTED, max(MIN_TRIES, TRIED_ROWS // max(1, len(backlog))))
         if has_offsets(backlog.outline.sample, job.options):  # Each try searches for offsets.
-            tries = MIN_TRIES
+            tries = 1
         violations: list[Violation] = []
         for _ in range(tries):
             excused = replace(windows, excused=tuple(progress.culprits), findings={})
