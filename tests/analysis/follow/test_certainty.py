@@ -53,7 +53,7 @@ def test_a_read_is_not_blamed_while_a_lagging_log_may_have_its_write(value, verd
         call("c2", "write", 9, 500),
         b"",
     ]
-    result, screen = follow({"a": Script([ahead + END]), "b": Script([*behind, END])})
+    result, screen = follow({"a": Script([ahead + END]), "b": Script([*behind, END])}, skew=0)
     assert (result.verdict, screen.rounds) == (verdict, [] if verdict else [3])
     assert screen.statuses[1].holding_back == {"b": 4}
 
@@ -63,7 +63,8 @@ def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
     reader = call("c1", "read", 2, 95, 100)
     writer = [call("c2", "write", 1, 90, 100), b"", call("c2", "write", 2, 100)]
     result, screen = follow(
-        {"a": Script([call("c1", "write", 0, 10) + reader + END]), "b": Script([*writer, END])}
+        {"a": Script([call("c1", "write", 0, 10) + reader + END]), "b": Script([*writer, END])},
+        skew=0,
     )
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
@@ -157,7 +158,9 @@ def test_windows_print_each_violation_once(is_split):
     stale = [3, 20, 21, 38, 59]
     names = ("c1", "c2") if is_split else (None,)
     result, screen = follow(
-        {str(of): Script([*in_rounds(60, 6, stale, of), END]) for of in names}, horizon=6
+        {str(of): Script([*in_rounds(60, 6, stale, of), END]) for of in names},
+        horizon=6,
+        skew=0 if is_split else None,
     )
     assert culprits(screen) == [f"c2:{2 * k - 1}" for k in stale] and screen.early >= 4
     assert (
@@ -225,7 +228,10 @@ def test_a_check_that_exceeds_its_memory_is_reported_as_unknown_at_once():
 def test_rows_do_not_wait_for_a_silent_log_for_ever(value, time, verdict):
     silent = Script([call("c3", "write", 0, 10), *[b""] * 6, call("c3", "read", value, time) + END])
     result, screen = follow(
-        {"busy": Script([*in_rounds(300, 60), END]), "silent": silent}, horizon=5, room=400_000
+        {"busy": Script([*in_rounds(300, 60), END]), "silent": silent},
+        horizon=5,
+        room=400_000,
+        skew=0,
     )
     assert "too many events are waiting for silent" in screen.notes[0]
     assert result.verdict is verdict and not screen.violations
