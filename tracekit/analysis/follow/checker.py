@@ -43,6 +43,7 @@ from tracekit.analysis.parts.judging import Job, judge
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.ordering import EARLIEST, readings
 from tracekit.analysis.parts.splitter import Windower
+from tracekit.analysis.parts.splitters.registers import has_offsets
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.request import Request
 from tracekit.base.arrays import Bool, Int64
@@ -385,6 +386,8 @@ class Checker:
         """Returns the violations that remain if the responses blamed so far count as unknown."""
         progress = self.progress
         tries = min(LISTED, max(MIN_TRIES, TRIED_ROWS // max(1, len(backlog))))
+        if has_offsets(backlog.outline.sample, job.options):  # Each try searches for offsets.
+            tries = 1
         violations: list[Violation] = []
         for _ in range(tries):
             excused = replace(windows, excused=tuple(progress.culprits), findings={})
@@ -427,8 +430,10 @@ class Checker:
     def _judge_backlog(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
         # A violation is certain if no line that is still to come can precede it.
         results = _look_ahead(group, backlog.rows, job)
+        # If clocks differ, a later line may precede any call. Windows allow for that themselves.
+        is_unordered = isinstance(group, Collected) and has_offsets(job.outline.sample, job.options)
         certain = {
-            name: _settled(name, result, backlog)
+            name: [] if is_unordered and name == LINEARIZABLE else _settled(name, result, backlog)
             for name, result in results.items()
             if result.violations and name in group.names
         }

@@ -17,6 +17,7 @@ the rows which it drops do not matter to later events. Where it cannot, the resu
 
 - A new event refers to something that was dropped (`_doubt_touch`).
 - A violation involves only kept rows, or would vanish if a *spare* row were counted.
+- The times come from several clocks, and a write in another window could explain a violation.
 - More rows must be kept than fit in memory, or a process's events are out of order (`stop`).
 
 Read `Windows.feed` first, then `_judge`.
@@ -29,6 +30,7 @@ from fnmatch import fnmatchcase
 import numpy as np
 
 from tracekit.analysis.parts.judging import (
+    CHECK_WHOLE,
     Findings,
     Job,
     add_findings,
@@ -49,12 +51,17 @@ from tracekit.analysis.parts.rows import (
     without_columns,
 )
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, Windower
+from tracekit.analysis.parts.splitters.registers import has_offsets, repeats_values
 from tracekit.analysis.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.base.arrays import Bool, Int64
-from tracekit.base.statements import Key, Statement, Why, facts_of, without_key
+from tracekit.base.statements import Key, Statement, Why, facts_of, has_code, without_key
+from tracekit.checks.consistency.ladder import LINEARIZABLE
+from tracekit.checks.offsets.wording import DECLARE
+from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.columns import Column
+from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -65,6 +72,7 @@ NEW, SETTLED, OPEN, SPARE = range(4)
 for its receive; or it may explain a later event, as an operation with an unknown outcome does."""
 MAX_LISTED = 2000
 """How many violations are described in order to tell the new ones from those of the kept rows."""
+OTHER_CLOCKS = "if the logs' clocks differ, a write in another part of the run may explain it"
 
 
 @dataclass
@@ -176,7 +184,14 @@ class Windows:
     def _judge(self, rows: Trace, job: Job, final: bool) -> Findings:
         """Returns what a window adds to the findings, and keeps the rows that the next one needs."""
         self.largest = max(self.largest, len(rows))
-        execution = self._as_execution(rows, job, final=final)
+        is_whole_run = final and not self.forgot
+        may_lack_calls = (
+            LINEARIZABLE in self.names
+            and not is_whole_run
+            and has_offsets(job.outline.sample, job.options)
+        )
+        on_one_clock = replace(rows, run=replace(rows.run, sources={})) if may_lack_calls else rows
+        execution = self._as_execution(on_one_clock, job, final=final)
         if len(execution.trace) != len(rows):
             self.stop(
                 Statement(
@@ -207,13 +222,21 @@ class Windows:
         # What the checks cannot decide at an old row is left to earlier windows, and at an open row
         # to later ones. But if this window is the whole run, its splitter need not doubt anything,
         # so the checks must.
-        is_whole_run = final and not self.forgot
         deferred = still_open if is_whole_run else still_open | _were_judged(state)
-        results = self._judge_new(rows, execution, deferred, job, final)
-        results = {
-            name: self._add_doubts(name, result, window, carry, still_open)
-            for name, result in results.items()
-        }
+
+        def judge_rows(some: Trace, as_run: Execution) -> dict[str, CheckResult]:
+            return {
+                name: self._add_doubts(name, result, window, carry, still_open)
+                for name, result in self._judge_new(some, as_run, deferred, job, final).items()
+            }
+
+        results = judge_rows(on_one_clock, execution)
+        if may_lack_calls and any(result.violations for result in results.values()):
+            sure = {}
+            if not repeats_values(whole_run(execution)):
+                partial = replace(rows, run=rows.run.with_mark(SAMPLED, OTHER_CLOCKS))
+                sure = judge_rows(partial, self._as_execution(partial, job, final=final))
+            results = {name: _only_sure(one, sure.get(name)) for name, one in results.items()}
 
         self._retract(carry, execution.trace)
         findings = findings_of(execution.trace, results, self.names, self.splitter, job)
@@ -440,6 +463,17 @@ def _withdraw(
         reasons=(*result.reasons, reason),
         suspected=result.suspected or tuple(suspects[:1]),
     )
+
+
+def _only_sure(result: CheckResult, sure: CheckResult | None) -> CheckResult:
+    """Returns the violations that stand whichever calls the window lacks, or else a suspect."""
+    if not result.violations:
+        return result
+    if sure is not None and (sure.violations or has_code(sure.reasons, Why.CLOCKS_DIFFER)):
+        return sure
+    why = Statement(Why.OTHER_PART, f"But {OTHER_CLOCKS}.")
+    result = replace(result, tried=(*result.tried, DECLARE, CHECK_WHOLE))
+    return _withdraw(result, why, suspects=result.violations, certain=())
 
 
 def _postpone(result: CheckResult, part: Trace, still_open: Bool) -> CheckResult:

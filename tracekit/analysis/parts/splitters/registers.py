@@ -13,22 +13,46 @@ operation, and everything before it is forgotten.
 
 An update whose outcome is unknown may take effect at any later time, but only once. It stays as it
 is if nothing that is forgotten can have needed it, and is *spare* if something may have.
+
+Fences go by the recorded times, which is enough for a pass. But if the logs' clocks differ, the
+write that a read saw may be forgotten or yet to come, however much is kept. A violation then counts
+only if it stands whichever calls the window lacks, and that takes distinct values.
 """
 
 import numpy as np
 
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, last_of_each
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, order_by
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    combine_codes,
+    concat,
+    factorize,
+    isin,
+    order_by,
+    unique,
+)
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.history import History, history_of
+from tracekit.execution import Execution, Options
 from tracekit.history.models import ANY, COMPUTED, Actions
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, client_rows
+from tracekit.order.physical_clocks.clock_sources import are_uptimes
+from tracekit.order.physical_clocks.shared_clock import are_unbounded_sources
+from tracekit.order.precedence.real_time import ordering_clock
+from tracekit.trace.trace import Trace
 
 NO_FENCE = BEGINNING
 AFTER_UNKNOWN = 8
 """An update whose outcome is unknown usually takes effect soon. So many operations lie between it
 and a fence."""
 OPERATIONS = Forgotten("the operations that overlap it")
+UPTIMES = Statement(
+    Why.CLOCKS_DIFFER,
+    "the times are not dates, so each log may count from its own start (--skew 0 declares one clock)",
+    excusable=False,
+)
 
 
 def carry_registers(window: Window) -> Carry:
@@ -74,6 +98,7 @@ def carry_registers(window: Window) -> Carry:
     spare = abandoned & is_before_fence
     spare[actions.operation[past.maybe_needed]] = True
 
+    has_uptimes = has_offsets(trace.whole, window.execution.options) and are_uptimes(trace)
     late = _listed_late(window, operations, time, horizon)
     return Carry(
         keep=_rows_of(window, operations, keep) | recent,
@@ -81,7 +106,24 @@ def carry_registers(window: Window) -> Carry:
         touches={OPERATIONS: _rows_of(window, operations, late) | _answers_given_up(window)},
         spare=_rows_of(window, operations, spare),
         retract={"*": None} if late.any() else {},
+        doubts={"*": UPTIMES} if has_uptimes else {},
     )
+
+
+def has_offsets(sample: Trace, options: Options) -> bool:
+    """Whether the times that order a run's calls may be offset by amounts that nobody declared."""
+    if not sample.run.sources or ordering_clock(sample) != "time_ns":
+        return False
+    clients = unique(sample.process[client_rows(sample)])
+    return are_unbounded_sources(sample, clients, options.skew_ns)
+
+
+def repeats_values(run: Execution) -> bool:
+    """Whether two updates store the same value in a register."""
+    history = run.derive(history_of)
+    actions = history.actions
+    stored = combine_codes(history.keys[0][actions.operation], actions.effect)[actions.effect >= 0]
+    return len(unique(stored)) < len(stored)
 
 
 def _rows_of(window: Window, operations: Operations, chosen: Bool) -> Bool:
