@@ -26,7 +26,9 @@ from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.execution import Execution
 from tracekit.order.physical_clocks.sources import assume_order
+from tracekit.order.precedence.evidence import LOGGING_DELAY_NS
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary.lock import RELEASES
 
 
 @immutable
@@ -237,6 +239,16 @@ class Holdings:
         whose = factorize(self.all.codes("lock", "holder"))[1] * (len(self) + 1)
         return whose, order_by(whose)
 
+    @cached_property
+    def late_releases(self) -> Events:
+        """The releases that a holder may have logged up to `LOGGING_DELAY_NS` after making them."""
+        events = self.events
+        # A table's times 1, 2, 3 only count its steps, although they are read as nanoseconds.
+        has_clock = np.abs(self.time.reading).max(initial=0) > LOGGING_DELAY_NS
+        if not self.locks.trace.run.marks.has_late_releases or not has_clock:
+            return events[:0]
+        return events[self.locks.named(*RELEASES)[events.at] & (events.holder == events.process)]
+
     def holders(self, *which: int) -> tuple[str, ...]:
         """The names of the holders of these holdings."""
         return tuple(self.locks.names[holder] for holder in self.all.holder[list(which)])
@@ -264,6 +276,7 @@ class Holdings:
         ends = self.ends[isin(self.ends.holding, (first, second))]
         begins = self.all.at[np.where(ends.holding == first, second, first)]
         readings = np.where(ends.recorded, self.time.reading[ends.at], ends.early)
+        readings -= LOGGING_DELAY_NS * isin(ends.at, self.late_releases.at)
 
         # A lease that ran out earlier counts only because it had been renewed by then.
         is_renewed = (ends.renewed >= 0) & (readings <= self.time.reading[begins])

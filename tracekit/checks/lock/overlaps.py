@@ -15,7 +15,6 @@ from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.rule import Finding, suspect
 from tracekit.order.precedence.evidence import LOGGING_DELAY_NS
 from tracekit.trace.schema import Kind
-from tracekit.vocabulary.lock import RELEASES
 
 MAX_PAIRS = 5_000_000
 """The most pairs of holdings that are compared. Cases that would need more stay undecided."""
@@ -483,14 +482,8 @@ def _logged_late(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> B
 
     Python's filelock, for example, unlocks and then logs, and a waiter may log its grant in between.
     """
-    locks = holdings.locks
     time = holdings.time
-    # A table's times 1, 2, 3 only count its steps, although they are read as nanoseconds.
-    has_clock = time.reading.max() > LOGGING_DELAY_NS
-    if not locks.trace.run.marks.has_late_releases or not has_clock:
-        return np.zeros(len(which), np.bool_)
-    events = holdings.events
-    releases = events[locks.named(*RELEASES)[events.at] & (events.holder == events.process)]
+    releases = holdings.late_releases
     case, release = expand_ranges(
         *(np.searchsorted(releases.holding, which, side) for side in ("left", "right"))
     )

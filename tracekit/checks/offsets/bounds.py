@@ -25,8 +25,10 @@ EFFECT_BEFORE_CAUSE = (
 
 def limit_offsets(execution: Execution, violations: Iterable[Violation]) -> int | None:
     """Returns how far two clocks may differ, or None if the run shows that nothing limits that."""
+    outline = execution.trace.outline
     is_unlimited = (
         are_uptimes(execution.trace)
+        or (outline is not None and outline.may_hide_offsets)
         or any(violation.anomaly in EFFECT_BEFORE_CAUSE for violation in violations)
         or messages_refute_one_clock(execution)
         or execution.derive(reads_before_writes)

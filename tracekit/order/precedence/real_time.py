@@ -416,7 +416,8 @@ def break_ties(trace: Trace) -> Trace:
     """
     time = trace.get("time_ns")
     line = trace.get("line")
-    if time is None or "index" in trace:
+    # Lines that were sorted by the times of several clocks are no better than those times.
+    if time is None or "index" in trace or len(set(trace.run.sources.values())) > 1:
         return trace
     steps = np.diff(time.array[time.filled])
     if (steps < 0).any() or (line is not None and (np.diff(line.array) < 0).any()):

@@ -10,13 +10,14 @@ tests ever larger parts of the key. Each part allows more orders than the key, a
 still violated gives the orderings.
 """
 
-from collections.abc import Iterator
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, order_by
 from tracekit.checks.consistency.linearizability import methods
+from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.linearizability.search.core import relax
 from tracekit.checks.consistency.subhistories import (
     Subhistories,
@@ -24,7 +25,7 @@ from tracekit.checks.consistency.subhistories import (
     without_unobserved,
 )
 from tracekit.execution import Budget
-from tracekit.history.models import ANY, COMPUTED
+from tracekit.history.models import ANY, COMPUTED, States
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.order.physical_clocks.clock_sources import Ordering, Sources
 from tracekit.results import ORDERINGS, Violation
@@ -67,48 +68,77 @@ def _violated_with_neighbors(key: Subhistories, is_shown: Bool) -> Subhistories 
 
 
 def _violated_part(key: Subhistories, is_shown: Bool) -> Subhistories | None:
-    for part, quicker in _parts(key, is_shown):
-        if methods.judge(quicker, Budget(BUDGET_S)).broken:
-            return part
+    """Returns a lenient version of a key that is still violated, if the shown operations give one."""
+    alone = without_unobserved(relax(key, ~is_shown))
+    if methods.judge(alone, Budget(BUDGET_S)).broken:
+        return alone
+
+    is_helper = _find_helpers(key, is_shown)
+    if is_helper is None:
+        return None
+    lenient = _stretch(key, is_shown)
+    actions = lenient.actions
+
+    # Many equal updates would only slow the search.
+    is_needed = is_helper & (actions.start <= key.actions.end[is_shown].max())
+    if key.history.model.name == "counter":
+        # The order of those that precede the witness does not change their sum.
+        is_before = key.actions.end < key.actions.start[is_shown].min()
+        start = np.where(is_before, key.actions.start, actions.start)
+        actions = replace(
+            actions, start=start, end=np.where(is_before, key.actions.end, actions.end)
+        )
+    else:
+        # Each operation of the witness can use only one of them.
+        alike = combine_codes(actions.effect, actions.argument, actions.start, actions.end)
+        order = order_by(alike)
+        rank = np.arange(len(alike)) - np.searchsorted(alike[order], alike[order])
+        is_needed[order[rank > is_shown.sum()]] = False
+
+    quicker = select_entries(replace(key, actions=actions), is_shown | is_needed)
+    if exhaustive.decide(quicker, Budget(BUDGET_S)).broken:
+        return select_entries(lenient, is_shown | is_helper)
     return None
 
 
-def _parts(key: Subhistories, is_shown: Bool) -> Iterator[tuple[Subhistories, Subhistories]]:
-    """Yields lenient versions of a key, each with an equivalent one that is quicker to judge."""
+def _find_helpers(key: Subhistories, is_shown: Bool) -> Bool | None:
+    """Returns the other updates that could explain the shown results; None for most models."""
     actions = key.actions
-    witness = without_unobserved(relax(key, ~is_shown))
-    yield witness, witness
+    calls = actions.calls
+    is_other_update = ~is_shown & (actions.effect != ANY)
+    if calls is None:
+        if (actions.differs[is_shown] != ANY).any() or (actions.effect == COMPUTED).any():
+            return None
+        expected = concat(actions.equals[is_shown], actions.or_equals[is_shown])
+        return is_other_update & isin(actions.effect, expected)
 
-    needs_all_writes = ((actions.differs != ANY) & is_shown) | (actions.effect == COMPUTED)
-    if actions.calls is not None or needs_all_writes.any():
-        return
+    model = key.history.model.name
+    if model == "set" and not calls.are_to("read")[is_shown].any():
+        return is_other_update & isin(calls.given, calls.given[is_shown])
+    return is_other_update if model in ("set", "counter") else None
 
-    # Keep the other writes of the values that the witness expects. Each is stretched as far as it
-    # can be without changing its order with the witness, so their own order no longer matters.
+
+def _stretch(key: Subhistories, is_shown: Bool) -> Subhistories:
+    """Drops the results of the other operations, and makes them as long as the shown ones allow.
+
+    Their order with the shown operations stays the same, and no other order is left to matter.
+    """
+    actions = key.actions
     starts = np.sort(concat(actions.start[is_shown], NEVER))
     ends = np.sort(concat(BEGINNING - 1, actions.end[is_shown]))
-    start = ends[np.searchsorted(ends, actions.start) - 1] + 1
-    end = starts[np.minimum(np.searchsorted(starts, actions.end, "right"), len(starts) - 1)]
-    stretched = replace(
-        actions,
-        start=np.where(is_shown, actions.start, start),
-        end=np.where(is_shown, actions.end, np.where(end == NEVER, NEVER, end - 1)),
-        **{
-            guard: np.where(is_shown, getattr(actions, guard), ANY)
-            for guard in ("equals", "or_equals", "differs")
-        },
-    )
-    expected = concat(actions.equals[is_shown], actions.or_equals[is_shown])
-    is_kept = is_shown | (isin(actions.effect, expected) & (actions.effect != ANY))
-
-    # Each operation of the witness can use only one of several equal writes.
-    alike = combine_codes(stretched.effect, stretched.start, stretched.end)
-    order = order_by(alike)
-    rank = np.empty(len(alike), np.int64)
-    rank[order] = np.arange(len(alike)) - np.searchsorted(alike[order], alike[order])
-    is_needed = is_shown | (rank <= is_shown.sum())
-    lenient = replace(key, actions=stretched)
-    yield select_entries(lenient, is_kept), select_entries(lenient, is_kept & is_needed)
+    previous_end = ends[np.searchsorted(ends, actions.start) - 1]
+    next_start = starts.take(np.searchsorted(starts, actions.end, "right"), mode="clip")
+    loose = {
+        "start": previous_end + 1,
+        "end": np.where(next_start == NEVER, NEVER, next_start - 1),
+        **dict.fromkeys(("equals", "or_equals", "differs"), np.full(len(is_shown), ANY)),
+    }
+    if isinstance(actions.values, States):
+        loose["argument"] = actions.values.without_result(actions.argument)
+    columns: dict[str, Any] = {
+        name: np.where(is_shown, getattr(actions, name), column) for name, column in loose.items()
+    }
+    return replace(key, actions=replace(actions, **columns))
 
 
 def _list_orderings(part: Subhistories) -> list[Ordering]:
