@@ -33,8 +33,15 @@ def read(client, value, start, end):
 
 def as_operation(call):
     [(f, key, value)] = call.steps
-    if f == "w":
-        given = {"f": "write", "key": key, "value": value}
+    if f in ("has", "lacks"):
+        asked = {"f": "contains", "key": key}
+        return {"kind": "invoke", **asked, "value": value}, {
+            "kind": "ok",
+            **asked,
+            "value": f == "has",
+        }
+    if f != "r":
+        given = {"f": "write" if f == "w" else f, "key": key, "value": value}
         return {"kind": "invoke", **given}, {"kind": "ok", **given}
     asked = {"f": "read", "key": key}
     return {"kind": "invoke", **asked}, {"kind": "ok", **asked, "value": value}
@@ -67,7 +74,14 @@ def is_serial(calls):
     for f, key, value in (step for call in calls for step in call.steps):
         if f == "w":
             state[key] = value
-        elif state.get(key) != value:
+        elif f == "inc":
+            state[key] = state.get(key, 0) + value
+        elif f in ("add", "remove"):
+            state[value] = f == "add"
+        elif f in ("has", "lacks"):
+            if state.get(value, False) != (f == "has"):
+                return False
+        elif (state.get(key) or None) != (value or None):
             return False
     return True
 

@@ -37,25 +37,31 @@ def draw_periods(random):
     return periods
 
 
-def draw_steps(random, values, keys):
-    """Gives each period a step for each key. A read returns some value that was written."""
-    periods = draw_periods(random)
-    steps = [[] for _ in periods]
-    for key in keys:
-        written = dict(zip(random.sample(range(len(periods)), 3), values, strict=True))
-        for k, own in enumerate(steps):
-            if k in written:
-                own.append(("w", key, written[k]))
-            elif not own or random.random() < 0.3:
-                own.append(("r", key, random.choice([None, *values, *values])))
-    return [call._replace(steps=tuple(own)) for call, own in zip(periods, steps, strict=True)]
+def draw_calls(updates, reads, random):
+    """Gives three of the periods an update, and the others a read with any of some results."""
+    steps = random.sample([*updates, *random.choices(reads, k=3)], 6)
+    return [
+        call._replace(steps=((f, "x", value),))
+        for call, (f, value) in zip(draw_periods(random), steps, strict=True)
+    ]
 
 
+def draw_register(values):
+    reads = [("r", value) for value in (None, *values, *values)]
+    return partial(draw_calls, [("w", value) for value in values], reads)
+
+
+draw_counter = partial(
+    draw_calls, [("inc", 1), ("inc", 1), ("inc", 2)], [("r", n) for n in range(5)]
+)
+draw_set = partial(draw_calls, [("add", 7), ("remove", 7), ("add", 7)], [("has", 7), ("lacks", 7)])
 KINDS = {
-    "unique values": (lambda r: draw_steps(r, (1, 2, 3), "x"), as_operation, can_be_serial),
-    "repeated values": (lambda r: draw_steps(r, (1, 2, 1), "x"), as_operation, can_be_serial),
-    "transactions": (lambda r: draw_steps(r, (1, 2, 3), "x"), as_transaction, can_be_serial),
-    "locks": (draw_periods, as_holding, can_be_disjoint),
+    "unique values": (draw_register((1, 2, 3)), as_operation, "kv:initial=nil"),
+    "repeated values": (draw_register((1, 2, 1)), as_operation, "kv:initial=nil"),
+    "a counter": (draw_counter, as_operation, "counter:initial=0,returns=nothing"),
+    "a set": (draw_set, as_operation, "set:initial=[]"),
+    "transactions": (draw_register((1, 2, 3)), as_transaction, "rw-register:initial=nil"),
+    "locks": (draw_periods, as_holding, None),
 }
 CHECKS = {
     as_operation: "consistency.linearizable",
@@ -66,8 +72,8 @@ CHECKS = {
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_run_is_convicted_exactly_if_no_offsets_explain_it(kind, search):
-    draw, events, can_be_correct = KINDS[kind]
-    model = "kv:initial=nil" if events is as_operation else None
+    draw, events, model = KINDS[kind]
+    can_be_correct = can_be_disjoint if events is as_holding else can_be_serial
     analyze = partial(tracekit.analyze, check=CHECKS[events], model=model, complete=True)
     seen = Counter()
     for seed in search.trials(150):

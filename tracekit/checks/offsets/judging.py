@@ -68,6 +68,7 @@ def allow_for_offsets(check: CheckFunction, execution: Execution, options: Optio
         # The check has allowed for each process's own clock. Those of a source may prove more.
         recorded = judge(execution.trace, replace(options, skew_ns=0))
         if result.verdict is Verdict.UNKNOWN and recorded.violations:
+            recorded = replace(recorded, rests_on=result.rests_on)
             convicted = _Trial(judge, execution, options, recorded).convict()
             result = result if convicted is None else convicted
     elif result.violations:

@@ -11,6 +11,7 @@ still violated gives the orderings.
 """
 
 from dataclasses import replace
+from itertools import batched
 from typing import Any
 
 import numpy as np
@@ -30,7 +31,7 @@ from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.order.physical_clocks.clock_sources import Ordering, Sources
 from tracekit.results import ORDERINGS, Violation
 
-NEIGHBORS = 16
+NEIGHBORS = 64
 """How many operations around a witness are added to it, if it proves nothing by itself."""
 MAX_WHOLE = 200
 """A key with more operations has too many orderings to list them all."""
@@ -59,11 +60,11 @@ def _violated_with_neighbors(key: Subhistories, is_shown: Bool) -> Subhistories 
     neighbors = earlier[order_by(start[earlier])][-NEIGHBORS:]
     is_kept = is_shown | isin(np.arange(len(start)), neighbors)
     part = _violated_part(key, is_kept)
-    for neighbor in neighbors.tolist() if part else ():
-        is_kept[neighbor] = False
-        smaller = _violated_part(key, is_kept)
-        is_kept[neighbor] = smaller is None
-        part = smaller or part
+    for size in (16, 4, 1) if part else ():
+        for some in batched(neighbors[is_kept[neighbors]].tolist(), size, strict=False):
+            fewer = is_kept & ~isin(np.arange(len(start)), some)
+            if smaller := _violated_part(key, fewer):
+                is_kept, part = fewer, smaller
     return part
 
 
