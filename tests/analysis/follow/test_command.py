@@ -50,7 +50,9 @@ def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
     Path("m.toml").write_text(TEXT)
     append(Path("c1.log"), as_text(only("c1", rounds(1, 5))))
     append(Path("c2.log"), as_text(only("c2", rounds(1, 2))))
-    with following("c1.log", "c2.log", "--from", "m.toml", "--format", "jsonl") as run:
+    with following(
+        "c1.log", "c2.log", "--from", "m.toml", "--format", "jsonl", "--skew", "0"
+    ) as run:
         run.until("6 events are waiting for")
         assert "c2.log" in run.text.splitlines()[-1] and "silent for" in run.text.splitlines()[-1]
         assert run.end(signal.SIGINT) == 0

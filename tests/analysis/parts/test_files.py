@@ -129,9 +129,9 @@ def test_separate_logs_of_clients_get_the_same_verdicts_in_parts(
     table = pq.read_table(recordings(name))
     for client in range(10):
         pq.write_table(table.filter(pc.equal(table["process"], f"c{client}")), f"c{client}.parquet")
-    code, (whole,), _ = analyze(capsys, "c*.parquet")
+    code, (whole,), _ = analyze(capsys, "c*.parquet", "--skew", "0")  # The times are uptimes.
     force_parts(monkeypatch, 7000)
-    merged_code, (merged,), _ = analyze(capsys, "c*.parquet")
+    merged_code, (merged,), _ = analyze(capsys, "c*.parquet", "--skew", "0")
     assert merged_code == code == ("broken" in name) and verdicts(merged) == verdicts(whole)
     assert merged["cuts"][0]["parts"] > 5 and merged["rests_on"] == whole["rests_on"]
 
