@@ -35,11 +35,8 @@ def as_operation(call):
     [(f, key, value)] = call.steps
     if f in ("has", "lacks"):
         asked = {"f": "contains", "key": key}
-        return {"kind": "invoke", **asked, "value": value}, {
-            "kind": "ok",
-            **asked,
-            "value": f == "has",
-        }
+        found = {"kind": "ok", **asked, "value": "true" if f == "has" else "false"}
+        return {"kind": "invoke", **asked, "value": value}, found
     if f != "r":
         given = {"f": "write" if f == "w" else f, "key": key, "value": value}
         return {"kind": "invoke", **given}, {"kind": "ok", **given}

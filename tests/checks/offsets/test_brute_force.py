@@ -54,7 +54,9 @@ def draw_register(values):
 draw_counter = partial(
     draw_calls, [("inc", 1), ("inc", 1), ("inc", 2)], [("r", n) for n in range(5)]
 )
-draw_set = partial(draw_calls, [("add", 7), ("remove", 7), ("add", 7)], [("has", 7), ("lacks", 7)])
+draw_set = partial(
+    draw_calls, [("add", "7"), ("remove", "7"), ("add", "7")], [("has", "7"), ("lacks", "7")]
+)
 KINDS = {
     "unique values": (draw_register((1, 2, 3)), as_operation, "kv:initial=nil"),
     "repeated values": (draw_register((1, 2, 1)), as_operation, "kv:initial=nil"),

@@ -40,6 +40,8 @@ BUDGET_S = 0.1
 
 def with_orderings(violation: Violation, key: Subhistories) -> Violation:
     """Adds the `ORDERINGS` to a violation of one key, if they can be found."""
+    if violation.anomaly == "unwritten-value" and len(violation.events) == 1:
+        return replace(violation, facts={**violation.facts, ORDERINGS: []})
     operations = key.history.operations
     operation = key.actions.operation
     rows = [key.history.execution.trace.row(event.event) for event in violation.events]
