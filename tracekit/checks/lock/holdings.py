@@ -2,7 +2,6 @@
 
 from dataclasses import KW_ONLY, replace
 from functools import cached_property
-from typing import Any
 
 import numpy as np
 
@@ -270,31 +269,6 @@ class Holdings:
         ]
         known = len(readings) > 0 and bool(self.time.known[at])
         return max(0, int(readings.min() - self.time.reading[at])) if known else 0
-
-    def excuse(self, first: int, second: int) -> dict[str, Any]:
-        """Says what would separate two holdings: each begins before the other ends."""
-        ends = self.ends[isin(self.ends.holding, (first, second))]
-        begins = self.all.at[np.where(ends.holding == first, second, first)]
-        readings = np.where(ends.recorded, self.time.reading[ends.at], ends.early)
-        readings -= LOGGING_DELAY_NS * isin(ends.at, self.late_releases.at)
-
-        # A lease that ran out earlier counts only because it had been renewed by then.
-        is_renewed = (ends.renewed >= 0) & (readings <= self.time.reading[begins])
-        earlier = concat(begins, ends.renewed[is_renewed])
-        later = concat(ends.at, begins[is_renewed])
-
-        # Without a recorded end, it matters which began first, and that its log goes on.
-        if self.time.has_several_sources and not (
-            len(self.ended(first)) and len(self.ended(second))
-        ):
-            if self.repeated[[first, second]].any():
-                return {}
-            first_at, second_at = self.all.at[[first, second]]
-            last = self.locks.execution.program_order.starts[self.all.process[first] + 1] - 1
-            earlier = concat(earlier, np.array([first_at, second_at]))
-            later = concat(later, np.array([second_at, last]))
-        readings = concat(readings, self.time.reading[later[len(readings) :]])
-        return self.time.excuse(earlier, later, readings)
 
     @cached_property
     def vague(self) -> Bool:

@@ -335,6 +335,14 @@ def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | in
         high = base + len(holdings)
     sorted_codes = (holder_code + np.arange(len(holdings)))[by_holder]
     begin, end = np.searchsorted(sorted_codes, [low, high])
+
+    # If one process records a holder's grants, and the next follows the event, so do all the others.
+    same_holder = np.diff(holder_code[by_holder]) == 0
+    in_turn = (np.diff(holdings.all.process[by_holder]) == 0) & (np.diff(granted_at[by_holder]) > 0)
+    if (in_turn | ~same_holder).all():
+        following = np.searchsorted(sorted_codes, base + which, side="right")
+        next_grant = granted_at[by_holder.take(following, mode="clip")]
+        end = np.where((following >= end) | time.before(at, next_grant), begin, end)
     affordable = np.cumsum(end - begin) <= MAX_PAIRS
     case, position = expand_ranges(begin, np.where(affordable, end, begin))
 

@@ -8,6 +8,7 @@ from tracekit.checks.lock.holdings import Holdings
 from tracekit.checks.lock.numbering import Numbered
 from tracekit.checks.lock.picture import lock_violation
 from tracekit.checks.lock.returns import Releases
+from tracekit.checks.lock.separation import separate
 from tracekit.checks.rules.facts import first_difference
 from tracekit.results import Violation
 
@@ -22,7 +23,7 @@ def describe_two_holders(
     tokens = holdings.all.token[[earlier, later]]
     lock = locks.lock_name(first_at)
     subject = locks.lock_name(first_at, unnamed="The lock")
-    skew = holdings.excuse(earlier, later)
+    skew = separate(holdings, earlier, later)
 
     ends = holdings.ended(earlier)
     lease_left = holdings.lasts(earlier, second_at)
@@ -100,7 +101,7 @@ def describe_overlapping_leases(holdings: Holdings, earlier: int, later: int) ->
     first_at, second_at = holdings.all.at[[earlier, later]]
     first, second = holdings.holders(earlier, later)
     lock = locks.lock_name(first_at)
-    skew = holdings.excuse(earlier, later)
+    skew = separate(holdings, earlier, later)
 
     summary = f"{second} believed that it held {lock} while {first} still did"
     facts = {"lock": lock, "holders": [first, second], **skew}

@@ -46,8 +46,8 @@ from tracekit.order.precedence.evidence import measure_precision
 from tracekit.results import ORDERINGS, CheckResult, Verdict, Violation
 from tracekit.trace.trace import Trace
 
-MAX_ROUNDS = 60
-WITNESSES_PER_ROUND = 30
+MAX_ROUNDS = 150
+WITNESSES_PER_ROUND = 10
 STEPS_PER_EVENT = 10
 """What it costs to run a check again, besides its searches."""
 APART_BUDGET_S = 3.0
@@ -237,7 +237,9 @@ class _Trial:
             needed = [demand for demand in self.witnesses if demand in conflict.demands]
             # A witness that only corrected times show would contradict the lines that it quotes.
             shown = list(filter(_is_as_recorded, needed)) or needed
-            first, *others = (self.witnesses[demand] for demand in shown)
+            first, *others = (
+                self.witnesses[demand] for demand in shown[: self.options.listed or 1]
+            )
             certain = [wording.explain(first, shown[0], conflict, trace), *others]
         result = replace(result, violations=tuple(certain), violations_total=len(certain))
         return wording.convict(result, self.recorded, limit_ns)

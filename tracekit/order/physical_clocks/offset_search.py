@@ -24,7 +24,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
 
 DRIFT_PPM = 250
@@ -33,7 +33,9 @@ MILLION = 1_000_000
 
 MAX_STEPS = 6_000_000
 """The edges that one search may visit, which takes a second or two."""
-STEPS_PER_TRY = 2000
+STEPS_PER_TRY = 500
+MAX_CHOICES = 400
+"""Each choice is a level of recursion."""
 
 
 class Reading(NamedTuple):
@@ -104,19 +106,27 @@ class OffsetSearch:
         self.limit_ns = limit_ns
         self.tick_ns = tick_ns
         self.steps = 0
+        # Each allows more than the one before. Rounded times may overstate a lead by a tick.
+        self._allowances = [(0, 0), (DRIFT_PPM, 0), (DRIFT_PPM, tick_ns)]
 
     def solve(self, demands: Sequence[Demand]) -> Solution | Conflict:
         """Returns small offsets that meet the demands, and constant ones if there are any.
 
-        Rounded times may overstate each lead by a tick, so a conflict must remain without that.
-        Raises GaveUpError if the work is too much.
+        Each call must repeat the demands of the last. Raises GaveUpError if the work is too much.
         """
-        outcome: Solution | Conflict = {}
-        for drift_ppm, slack_ns in ((0, 0), (DRIFT_PPM, 0), (DRIFT_PPM, self.tick_ns)):
-            outcome = self._extend([], demands, drift_ppm, slack_ns)
-            if not isinstance(outcome, Conflict):
-                break
-        return outcome
+        if () in demands:
+            return Conflict(frozenset({()}))
+        # Settling one pair of sources before the next keeps conflicts near the choices behind them.
+        self._demands = sorted(demands, key=self._rank)
+        self._ranks = np.array([self._rank(demand) for demand in self._demands])
+        self._leads = np.array([lead for demand in self._demands for lead in demand], np.int64)
+        self._first_leads = np.cumsum([0, *map(len, self._demands[:-1])])
+        while True:
+            self._drift_ppm, self._slack_ns = self._allowances[0]
+            outcome = self._extend([])
+            if not isinstance(outcome, Conflict) or len(self._allowances) == 1:
+                return outcome
+            del self._allowances[0]
 
     def offsets_at(self, rows: Int64, solution: Solution) -> Int64:
         """Returns how far each row's clock was ahead, interpolating between the known offsets."""
@@ -137,62 +147,58 @@ class OffsetSearch:
         for row, other_row in ((lead.ahead, other.ahead), (lead.behind, other.behind)):
             if self.source[row] != self.source[other_row]:
                 return False
-            drift += _drift(abs(int(self.time[row]) - int(self.time[other_row])), DRIFT_PPM)
+            drift += _drift(abs(int(self.time[row]) - int(self.time[other_row])))
         return lead.ns - drift >= other.ns
 
-    def _extend(
-        self, chosen: list[_Edge], demands: Sequence[Demand], drift_ppm: int, slack_ns: int
-    ) -> Solution | Conflict:
+    def _rank(self, demand: Demand) -> int:
+        """Demands without a choice come first, and then those that involve only early sources."""
+        sources = (self.source[row] for lead in demand for row in (lead.ahead, lead.behind))
+        return int(max(sources)) if len(demand) > 1 else -1
+
+    def _extend(self, chosen: list[_Edge]) -> Solution | Conflict:
         """Adds leads to the chosen ones until all demands are met."""
-        solution = self._fit(chosen, drift_ppm)
+        solution = self._fit(chosen)
         if isinstance(solution, Conflict):
             return solution
-        demand = self._hardest_unmet(demands, solution, slack_ns)
+        demand = self._next_unmet(solution)
         if demand is None:
             return solution
 
         conflicts = []
         for lead in demand:
             ends = (self._reading(lead.behind), self._reading(lead.ahead))
-            edge = _Edge(*ends, lead.ns - slack_ns, (demand, lead))
-            outcome = self._extend([*chosen, edge], demands, drift_ppm, slack_ns)
+            outcome = self._extend(
+                [*chosen, _Edge(*ends, lead.ns - self._slack_ns, (demand, lead))]
+            )
             # The other leads cannot help with a conflict in which this one plays no part.
             if not isinstance(outcome, Conflict) or demand not in outcome.demands:
                 return outcome
             conflicts.append(outcome)
 
-        needed = frozenset({demand}).union(*(conflict.demands for conflict in conflicts))
-        example = conflicts[0] if conflicts else Conflict(needed)
-        return Conflict(needed, example.leads, example.is_cycle)
+        needed = frozenset().union(*(conflict.demands for conflict in conflicts))
+        return Conflict(needed, conflicts[0].leads, conflicts[0].is_cycle)
 
-    def _hardest_unmet(
-        self, demands: Sequence[Demand], solution: Solution, slack_ns: int
-    ) -> Demand | None:
-        """Returns the unmet demand with the fewest leads, and among those the farthest from met."""
-        leads = np.array([lead for demand in demands for lead in demand], np.int64).reshape(-1, 3)
-        ahead, behind, needed = leads.T
+    def _next_unmet(self, solution: Solution) -> Demand | None:
+        """Returns the unmet demand of the lowest rank that is farthest from being met."""
+        ahead, behind, needed = self._leads.T
         actual = self.offsets_at(ahead, solution) - self.offsets_at(behind, solution)
-        shortfalls = iter((needed - slack_ns - actual).tolist())
-        self.steps += STEPS_PER_TRY + 3 * len(leads)
+        shortfall = np.minimum.reduceat(needed - self._slack_ns - actual, self._first_leads)
+        unmet = np.flatnonzero(shortfall > 0)
+        if not len(unmet):
+            return None
+        return self._demands[unmet[order_by(self._ranks[unmet], -shortfall[unmet])[0]]]
 
-        unmet = []
-        for demand in demands:
-            shortfall = min([next(shortfalls) for _ in demand], default=1)
-            if shortfall > 0:
-                unmet.append((len(demand), -shortfall, demand))
-        return min(unmet)[-1] if unmet else None
-
-    def _fit(self, chosen: list[_Edge], drift_ppm: int) -> Solution | Conflict:
+    def _fit(self, chosen: list[_Edge]) -> Solution | Conflict:
         """Returns the smallest offsets that are not negative, by Bellman and Ford's algorithm."""
         readings = sorted({reading for edge in chosen for reading in (edge.start, edge.end)})
-        edges = [*chosen, *_drift_edges(readings, drift_ppm)]
+        edges = [*chosen, *_drift_edges(readings)]
         offset = dict.fromkeys(readings, 0)
         raised_by: dict[Reading, _Edge] = {}
+        self.steps += STEPS_PER_TRY
 
-        last_raised = None
-        for _ in readings:
+        while True:
             self.steps += len(edges)
-            if self.steps > MAX_STEPS:
+            if self.steps > MAX_STEPS or len(chosen) > MAX_CHOICES:
                 raise GaveUpError
             last_raised = None
             for edge in edges:
@@ -202,26 +208,27 @@ class OffsetSearch:
                     last_raised = edge.end
             if last_raised is None:
                 break
+            if (conflict := _trace_back(last_raised, raised_by)).is_cycle:
+                return conflict
 
-        if last_raised is not None:
-            return _trace_back(last_raised, raised_by)
         if self.limit_ns is not None and max(offset.values(), default=0) > self.limit_ns:
             return _trace_back(max(offset, key=offset.__getitem__), raised_by)
         return offset
 
     def _reading(self, row: int) -> Reading:
-        return Reading(int(self.source[row]), int(self.time[row]))
+        """Without drift, one offset stands for all times of a source."""
+        return Reading(int(self.source[row]), int(self.time[row]) if self._drift_ppm else 0)
 
 
-def _drift(span_ns: int, drift_ppm: int) -> int:
+def _drift(span_ns: int) -> int:
     """Returns how much an offset may change within some time, rounded up."""
-    return -(-span_ns * drift_ppm // MILLION)
+    return -(-span_ns * DRIFT_PPM // MILLION)
 
 
-def _drift_edges(readings: Sequence[Reading], drift_ppm: int) -> list[_Edge]:
+def _drift_edges(readings: Sequence[Reading]) -> list[_Edge]:
     """Keeps the offsets at each source's sorted readings close to each other."""
     forward = [
-        _Edge(earlier, later, -_drift(later.time - earlier.time, drift_ppm))
+        _Edge(earlier, later, -_drift(later.time - earlier.time))
         for earlier, later in pairwise(readings)
         if earlier.source == later.source
     ]
@@ -230,13 +237,12 @@ def _drift_edges(readings: Sequence[Reading], drift_ppm: int) -> list[_Edge]:
 
 def _trace_back(reading: Reading, raised_by: dict[Reading, _Edge]) -> Conflict:
     """Collects the leads that raised an offset: the cycle among them, or else their whole path."""
-    visited: list[Reading] = []
+    visited: dict[Reading, int] = {}
     while reading in raised_by and reading not in visited:
-        visited.append(reading)
+        visited[reading] = len(visited)
         reading = raised_by[reading].start
     is_cycle = reading in visited
-    if is_cycle:
-        visited = visited[visited.index(reading) :]
-    choices = [choice for one in visited if (choice := raised_by[one].choice)]
+    path = list(visited)[visited.get(reading, 0) :]
+    choices = [choice for one in path if (choice := raised_by[one].choice)]
     demands = frozenset(demand for demand, _ in choices)
     return Conflict(demands, tuple(lead for _, lead in choices), is_cycle)
