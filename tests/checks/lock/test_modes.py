@@ -98,5 +98,5 @@ def test_drafts_recognize_lock_modes(line: str, mode: str, expected: str) -> Non
     ]
     steps += [(1, "acquired", "write"), (1, "released", "write")]
     assert expected in run(
-        f"analyze {drafted('log', [line.format(iso(k), *step) for k, step in enumerate(steps)])}"
+        f"analyze {drafted('log', [line.format(iso(100 * k), *step) for k, step in enumerate(steps)])}"
     )
