@@ -30,6 +30,8 @@ def separate(holdings: Holdings, first: int, second: int) -> dict[str, Any]:
 
     other_begin = begins[np.where(ends.holding == first, second, first)]
     readings = np.where(ends.recorded, _earliest_readings(holdings, ends.at), ends.early)
+    if (ends.recorded & (readings <= time.reading[other_begin])).any():
+        return {}  # A late line explains the overlap, whatever the clocks were.
 
     # A lease that ran out earlier counts only because it had been renewed by then.
     is_renewed = (ends.renewed >= 0) & (readings <= time.reading[other_begin])
