@@ -6,6 +6,7 @@ import pytest
 
 import tracekit
 from tests.checks.offsets.runs import (
+    DAY,
     MS,
     Call,
     as_holding,
@@ -91,6 +92,16 @@ def test_a_value_that_is_read_before_its_write_lifts_the_limit():
     assert judge([*stale_by(HOUR), *early]).verdict is Verdict.UNKNOWN
 
 
+def test_a_count_that_includes_later_increments_lifts_the_limit():
+    def judge_count(increment_at, read_at, count):
+        increment = Call("a", increment_at, increment_at + 1, (("inc", "x", 5),))
+        calls = [increment, read("b", count, read_at, read_at + 1)]
+        return judge(calls, model="counter:initial=0").verdict
+
+    assert judge_count(HOUR, 0, count=5) is Verdict.UNKNOWN
+    assert judge_count(0, HOUR, count=0) is Verdict.VIOLATED
+
+
 def test_uptimes_neither_pass_nor_limit_offsets_but_a_cycle_convicts():
     correct = [*WRITES, read("b", 2, 200, 201)]
     assert judge(correct).verdict is Verdict.HOLDS
@@ -122,16 +133,24 @@ def test_a_bound_on_staleness_counts_from_the_offset():
     assert judge(stale_by(601), check, bounds=bounds).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.parametrize("field", ["lock.lease_ns", "lock.expires_ns"])
 @pytest.mark.parametrize(("turns", "verdict"), [(2, "unknown"), (3, "violated")])
-def test_leases_that_overlap_in_both_directions_are_convicted(turns, verdict):
+def test_leases_that_overlap_in_both_directions_are_convicted(turns, verdict, field):
     def as_lease(call):
         about = {"kind": "internal", "lock.name": "jobs", "lock.token": call.start}
-        granted = {**about, "name": "lock.acquire", "lock.lease_ns": 1000 * MS}
+        since = DAY + call.start * MS if field == "lock.expires_ns" else 0
+        granted = {**about, "name": "lock.acquire", field: since + 1000 * MS}
         return granted, {"kind": "internal", "name": "tick"}
 
     leases = [Call("ab"[turn % 2], 990 * turn, 990 * turn + 1500) for turn in range(turns)]
     assert judge(leases, "lock.lease", events=as_lease, skew=0).verdict is Verdict.VIOLATED
     assert judge(leases, "lock.lease", events=as_lease).verdict == verdict
+
+
+def test_workers_without_a_lock_are_convicted_however_short_their_turns():
+    turns = [Call(host, 3 * k + (host == "b"), 3 * k + 2.9) for host in "ab" for k in range(400)]
+    result = judge(turns, "lock.mutual-exclusion", events=as_holding)
+    assert result.verdict is Verdict.VIOLATED
 
 
 def test_locks_never_pass_on_uptimes():

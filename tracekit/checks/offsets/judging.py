@@ -27,13 +27,12 @@ from tracekit.base.statements import facts_of
 from tracekit.checks.consistency.effort import Allowance
 from tracekit.checks.offsets import wording
 from tracekit.checks.offsets.bounds import (
-    EFFECT_BEFORE_CAUSE,
     demands_of_messages,
     limit_offsets,
     messages_refute_one_clock,
 )
 from tracekit.checks.rules.check import CheckFunction
-from tracekit.execution import Budget, Execution, Options, counting_budgets
+from tracekit.execution import Budget, Execution, Interrupted, Options, counting_budgets
 from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES, Sources, are_uptimes
 from tracekit.order.physical_clocks.offset_search import (
     Conflict,
@@ -44,7 +43,10 @@ from tracekit.order.physical_clocks.offset_search import (
 )
 from tracekit.order.precedence.evidence import measure_precision
 from tracekit.results import ORDERINGS, CheckResult, Verdict, Violation
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+
+CLOCK_READINGS = ("time_ns", "lock.expires_ns")
 
 MAX_ROUNDS = 150
 WITNESSES_PER_ROUND = 10
@@ -56,13 +58,21 @@ APART_BUDGET_S = 3.0
 
 def allow_for_offsets(check: CheckFunction, execution: Execution, options: Options) -> CheckResult:
     """Runs a check, and returns the verdict that does not depend on offsets between sources."""
-    result = check(execution, options)
-    if not any(facts_of(assumption).get(ACROSS_SOURCES) for assumption in result.rests_on):
+    try:
+        result = check(execution, options)
+    except Interrupted as stopped:
+        if _compares_sources(stopped.result):  # What it has found may be due to the clocks.
+            raise KeyboardInterrupt from None
+        raise
+    if not _compares_sources(result):
         return _without_orderings(result)
 
     def judge(trace: Trace, options: Options) -> CheckResult:
-        with Allowance(floor_s=0.0, share=0.0).in_force():
-            return check(Execution(trace, options), options)
+        try:
+            with Allowance(floor_s=0.0, share=0.0).in_force():
+                return check(Execution(trace, options), options)
+        except Interrupted:
+            raise KeyboardInterrupt from None
 
     if messages_refute_one_clock(execution) and result.verdict is not Verdict.VIOLATED:
         # The check has allowed for each process's own clock. Those of a source may prove more.
@@ -79,6 +89,10 @@ def allow_for_offsets(check: CheckFunction, execution: Execution, options: Optio
         apart = judge(_keep_apart(execution.trace, None), options)
         result = result if apart.verdict is Verdict.HOLDS else wording.doubt_uptimes(result)
     return _without_orderings(result)
+
+
+def _compares_sources(result: CheckResult) -> bool:
+    return any(facts_of(assumption).get(ACROSS_SOURCES) for assumption in result.rests_on)
 
 
 class _Trial:
@@ -104,7 +118,6 @@ class _Trial:
         trace = execution.trace
         time = trace.get("time_ns")
         assert time is not None, "the check compared times"
-        self.time = time
         self.search = OffsetSearch(
             source=Sources.of(trace).of_process[trace.process],
             time=time.array.astype(np.int64),
@@ -174,8 +187,12 @@ class _Trial:
     def _judge_shifted(self, offsets: Int64, budget: Budget) -> CheckResult:
         """Runs the check on corrected times, and asks for many witnesses at once."""
         trace = self.execution.trace
-        corrected = replace(self.time, stored_values=self.search.time - offsets)
-        shifted = replace(trace, columns={**trace.columns, "time_ns": corrected})
+        corrected = {
+            name: replace(column, stored_values=column.array - offsets)
+            for name in CLOCK_READINGS
+            if (column := trace.get(name)) is not None and column.texts is None
+        }
+        shifted = replace(trace, columns={**trace.columns, **corrected})
         options = replace(
             self.options,
             budget_s=max(budget.left, 0),
@@ -207,18 +224,22 @@ class _Trial:
                 demand = self._demand_of(violation, offsets)
                 self.demands[demand] = None
                 self.witnesses.setdefault(demand, violation)
-                if violation.anomaly in EFFECT_BEFORE_CAUSE and _is_as_recorded(demand):
+                if _is_as_recorded(demand) and self._sees_future(violation, demand):
                     self.search.limit_ns = None
+
+    def _sees_future(self, violation: Violation, demand: Demand) -> bool:
+        """Whether only calls that begin after a response can explain it, which refutes one clock."""
+        culprit = self._row(violation.events[-1].event)
+        is_response = self.execution.trace.kind[culprit] == Kind.OK
+        return is_response and {lead.behind for lead in demand} == {culprit}
 
     def _largest_lead(self, offsets: Int64) -> Lead | None:
         """Returns the largest of the leads by which some offsets meet the witnesses' demands."""
-        met = (
-            next(
-                (one for one in demand if offsets[one.ahead] - offsets[one.behind] >= one.ns), None
-            )
-            for demand in self.witnesses
-        )
-        return max(filter(None, met), key=lambda lead: lead.ns, default=None)
+        leads = []
+        for demand in self.witnesses:
+            met = [one for one in demand if offsets[one.ahead] - offsets[one.behind] >= one.ns]
+            leads += met[:1]
+        return max(leads, key=lambda lead: lead.ns, default=None)
 
     def _report(self, conflict: Conflict) -> CheckResult:
         """Reports the violations that are certain by themselves, or else those in the conflict."""
@@ -237,10 +258,8 @@ class _Trial:
             needed = [demand for demand in self.witnesses if demand in conflict.demands]
             # A witness that only corrected times show would contradict the lines that it quotes.
             shown = list(filter(_is_as_recorded, needed)) or needed
-            first, *others = (
-                self.witnesses[demand] for demand in shown[: self.options.listed or 1]
-            )
-            certain = [wording.explain(first, shown[0], conflict, trace), *others]
+            first = wording.explain(self.witnesses[shown[0]], shown[0], conflict, trace)
+            certain = [first, *(self.witnesses[one] for one in shown[1 : self.options.listed])]
         result = replace(result, violations=tuple(certain), violations_total=len(certain))
         return wording.convict(result, self.recorded, limit_ns)
 

@@ -186,7 +186,8 @@ class OffsetSearch:
         unmet = np.flatnonzero(shortfall > 0)
         if not len(unmet):
             return None
-        return self._demands[unmet[order_by(self._ranks[unmet], -shortfall[unmet])[0]]]
+        first = order_by(self._ranks[unmet], -shortfall[unmet])[0]
+        return self._demands[int(unmet[first])]
 
     def _fit(self, chosen: list[_Edge]) -> Solution | Conflict:
         """Returns the smallest offsets that are not negative, by Bellman and Ford's algorithm."""
