@@ -15,6 +15,7 @@ decides: a violation stands if it remains although any two sources' times may di
 Start with `allow_for_offsets`.
 """
 
+import gc
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -50,6 +51,7 @@ CLOCK_READINGS = ("time_ns", "lock.expires_ns")
 
 MAX_ROUNDS = 150
 WITNESSES_PER_ROUND = 10
+MIN_COLLECTED = 5000
 STEPS_PER_EVENT = 10
 """What it costs to run a check again, besides its searches."""
 APART_BUDGET_S = 3.0
@@ -199,6 +201,8 @@ class _Trial:
             listed=WITNESSES_PER_ROUND,
             list_repeats=True,
         )
+        if len(trace) >= MIN_COLLECTED:  # The last round's views refer back to their execution.
+            gc.collect()
         with counting_budgets() as searches:
             result = self.judge(shifted, options)
         budget.take(STEPS_PER_EVENT * len(trace) + sum(search.steps for search in searches))

@@ -4,7 +4,7 @@ import re
 from dataclasses import replace
 
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
-from tracekit.base.words import count, duration, listed
+from tracekit.base.words import count, duration
 from tracekit.checks.consistency.doubts import suspend
 from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES, MAX_OFFSET_NS
 from tracekit.order.physical_clocks.offset_search import DRIFT_PPM, Conflict, Demand, Lead
@@ -57,7 +57,7 @@ def explain(violation: Violation, demand: Demand, conflict: Conflict, trace: Tra
     subject = "It" if first in demand else trace.place(first.ahead)
     note = (
         f"Clock skew cannot explain the run. {subject} would fit if {_describe(first, trace)}, "
-        f"but then {listed(clauses)}."
+        f"but then {', and '.join(clauses)}."
     )
     if len(conflict.demands) > len(conflict.leads):
         note += " All other offsets fail too."
@@ -71,7 +71,7 @@ def _add_note(violation: Violation, note: str) -> Violation:
 def convict(result: CheckResult, recorded: CheckResult, limit: int | None) -> CheckResult:
     """Replaces the assumption of one clock with the weaker one that a conviction rests on."""
     bound = "any amount" if limit is None else f"up to {duration(limit)}"
-    plain = f"each log has one clock, and clocks differ by {bound}"
+    plain = f"each log has one clock, and clocks may differ by {bound}"
     sentence = f"real time: {plain} and drift apart by at most {2 * DRIFT_PPM} ppm (assumed)"
     offsets = Statement(Assumed.REAL_TIME, sentence, plain=plain)
     rests_on = (offsets if facts_of(one).get(ACROSS_SOURCES) else one for one in result.rests_on)
