@@ -72,8 +72,8 @@ def test_a_violation_within_a_source_is_reported_instead_of_one_that_offsets_exp
 def test_a_conviction_across_clocks_shows_both_demands():
     first, second = judge(stale_both_ways(3, 0)).violations
     assert {first.culprit, second.culprit} == {"a:5", "b:1"}
-    assert "the clock of b.log was at least 3 ms ahead of that of a.log" in first.unless
-    assert "the clock of a.log was at least 3 ms ahead of that of b.log" in first.unless
+    assert "the clock of b.log was at least 3 ms ahead of that of a.log" in first.argument[0]
+    assert "the clock of a.log was at least 3 ms ahead of that of b.log" in first.argument[0]
 
 
 @pytest.mark.parametrize(("apart", "verdict"), [(11_000, "violated"), (13_000, "unknown")])

@@ -3,12 +3,12 @@
 import re
 from dataclasses import replace
 
-from tracekit.base.statements import Assumed, Statement, Why, facts_of
+from tracekit.base.statements import Assumed, Link, Statement, Why, facts_of
 from tracekit.base.words import count, duration
 from tracekit.checks.consistency.doubts import suspend
 from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES, MAX_OFFSET_NS
 from tracekit.order.physical_clocks.offset_search import DRIFT_PPM, Conflict, Demand, Lead
-from tracekit.results import CheckResult, Violation
+from tracekit.results import CheckResult, Edge, Violation
 from tracekit.trace.run import MACHINE
 from tracekit.trace.trace import Trace
 
@@ -41,7 +41,8 @@ def explain_alone(violation: Violation, demand: Demand, trace: Trace) -> Violati
     """Says how wrong a clock would have to be, for a violation that is beyond the limit."""
     if not demand:
         return violation
-    return _add_note(violation, f"Clock skew explains it only if {_describe(demand[0], trace)}.")
+    note = f"Clock skew explains it only if {_describe(demand[0], trace)}."
+    return replace(violation, unless=f"{violation.unless} {note}".lstrip())
 
 
 def explain(violation: Violation, demand: Demand, conflict: Conflict, trace: Trace) -> Violation:
@@ -61,11 +62,9 @@ def explain(violation: Violation, demand: Demand, conflict: Conflict, trace: Tra
     )
     if len(conflict.demands) > len(conflict.leads):
         note += " All other offsets fail too."
-    return _add_note(violation, note)
-
-
-def _add_note(violation: Violation, note: str) -> Violation:
-    return replace(violation, unless=f"{note} {violation.unless}".rstrip())
+    events = violation.events
+    argument = Edge(events[0].event, events[-1].event, Statement(Link.ARGUMENT, note))
+    return replace(violation, edges=(*violation.edges, argument))
 
 
 def convict(result: CheckResult, recorded: CheckResult, limit: int | None) -> CheckResult:
