@@ -76,6 +76,12 @@ def test_a_conviction_across_clocks_shows_both_demands():
     assert "the clock of a.log was at least 3 ms ahead of that of b.log" in first.argument[0]
 
 
+@pytest.mark.slow
+def test_the_report_shows_why_no_offsets_explain_the_run(tmp_path):
+    tracekit.analyze(trace_of(stale_both_ways(3, 0))).write_html(tmp_path / "run.html")
+    assert "Clock skew cannot explain the run." in (tmp_path / "run.html").read_text("utf-8")
+
+
 @pytest.mark.parametrize(("apart", "verdict"), [(11_000, "violated"), (13_000, "unknown")])
 def test_drift_loosens_a_cycle_by_500_ppm_of_its_span(apart, verdict):
     assert judge(stale_both_ways(3, apart)).verdict == verdict

@@ -63,7 +63,8 @@ def explain(violation: Violation, demand: Demand, conflict: Conflict, trace: Tra
     if len(conflict.demands) > len(conflict.leads):
         note += " All other offsets fail too."
     events = violation.events
-    argument = Edge(events[0].event, events[-1].event, Statement(Link.ARGUMENT, note))
+    reason = Statement(Link.ARGUMENT, note, **{ACROSS_SOURCES: True})
+    argument = Edge(events[0].event, events[-1].event, reason)
     return replace(violation, edges=(*violation.edges, argument))
 
 
