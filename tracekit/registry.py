@@ -44,6 +44,8 @@ IMPORTED_ON_USE = {
     "tracekit.checks.consistency.sessions",
     "tracekit.checks.consistency.linearizability.containers",
     "tracekit.checks.consistency.linearizability.repeated",
+    "tracekit.checks.consistency.linearizability.orderings",
+    "tracekit.checks.offsets",
 }
 """The packages and modules that are not scanned for checks. Most runs need few of them."""
 

@@ -1,5 +1,6 @@
 """Which spellings of a number are one value, in every format that spells them."""
 
+import re
 from decimal import Decimal
 from pathlib import Path
 from random import Random
@@ -134,6 +135,8 @@ def test_a_list_may_hold_both_spellings(read, expected):
 def save_stale_read(old, new):
     """Each client has a log of its own."""
     lines = lines_of([f"write x {old}", f"write x {new}", f"read x {old}"])
+    # Each line's number becomes a second of some day.
+    lines = [re.sub(r'("time_ns": ?)(\d)', r"\g<1>180000000\g<2>000000000", line) for line in lines]
     for client in range(3):
         save({f"logs/{client}.jsonl": "".join(lines[2 * client : 2 * client + 2])})
 

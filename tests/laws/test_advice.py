@@ -21,6 +21,8 @@ UNTRUE = (
     "if the guess is right: --separate",
     "if the guess is right: --check snapshot.consistent",
     "if not: --model kv:initial=nil",
+    "if not: --order lines",
+    "if all times come from one clock: --skew 0",
 )
 """These steps confirm a suspected violation, so what they presume is false of a correct run."""
 DECLARES = re.compile(r"--(complete|repeats|order|settle|skew)\b")

@@ -298,7 +298,8 @@ TORN = {
 @pytest.mark.parametrize("name", TORN)
 def test_a_last_line_is_doubted_only_if_a_completion_changes_the_verdict(name):
     texts, right = TORN[name]
-    assert analyze(*texts, format=mapping(), check="consistency.linearizable").exit_code == right
+    result = analyze(*texts, format=mapping(), check="consistency.linearizable", skew=0)
+    assert result.exit_code == right
 
 
 def test_a_value_is_whole_if_more_text_follows_it():

@@ -21,7 +21,7 @@ def leaders(*terms):
 
 def locks(*steps):
     rows = [dict(zip(("worker", "event"), step.split(), strict=True)) for step in steps]
-    return [row | {"lock": "a", "time_ms": 10 * k} for k, row in enumerate(rows)]
+    return [row | {"lock": "a", "time_ms": 100 * k} for k, row in enumerate(rows)]
 
 
 TURNS = [f"w{k % 2} lock_{did}" for k in range(4) for did in ("acquired", "released")]

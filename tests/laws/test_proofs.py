@@ -34,7 +34,8 @@ from tracekit.results import Verdict
 
 def analyze(folder, rows, view, layout):
     paths, templates = write(folder, rows, describe(view, layout), layout)
-    return tracekit.analyze(paths, lines=templates, **view.options)
+    # Its times count from the start of the run, on one clock for all files.
+    return tracekit.analyze(paths, lines=templates, skew=0, **view.options)
 
 
 @pytest.mark.sweep(slow=15)

@@ -108,7 +108,7 @@ def test_recorded_faults_and_elections_surround_a_stale_read():
 
 
 def test_the_keyboard_steps_through_violations_and_reaches_the_election(tab: Tab, tmp_path):
-    tracekit.analyze(SplitStore(tmp_path, "prose").files, lines=CALLS).write_html(
+    tracekit.analyze(SplitStore(tmp_path, "prose").files, lines=CALLS, skew=0).write_html(
         tmp_path / "page.html"
     )
     tab.open(tmp_path / "page.html")

@@ -20,7 +20,6 @@ from tracekit.errors import TracekitError
 from tracekit.trace.building.vectors import VECTORS, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
 from tracekit.trace.origins.subjects import joint_claims, joint_questions
-from tracekit.trace.origins.time_sources import joint_sources
 from tracekit.trace.provenance.accounts import about_whole_run, joint_accounts
 from tracekit.trace.provenance.guesses import SETTLED, joint_guesses
 from tracekit.trace.provenance.marks import SEVERAL_TESTS, TEST
@@ -28,6 +27,7 @@ from tracekit.trace.run import DECLARED, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
 from tracekit.trace.values.long_integers import keep_digits
+lazy from tracekit.trace.origins.time_sources import joint_sources
 
 NO_ORDER_ACROSS_LOGS = worded(
     "each log numbers its own events, so `index` does not order events across logs",

@@ -273,7 +273,7 @@ STALE_CALL = "502 INFO [worker-3] GET key=cart:1 value=7 node=replica-2 status=2
 @pytest.mark.slow
 def test_a_call_in_a_servers_log_is_not_skipped(tmp_path):
     assert tracekit.analyze(healthy(tmp_path))
-    assert tracekit.analyze(healthy(tmp_path, STALE_CALL)).exit_code == 1
+    assert tracekit.analyze(healthy(tmp_path, STALE_CALL), skew=0).exit_code == 1
 
 
 @pytest.mark.slow

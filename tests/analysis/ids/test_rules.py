@@ -83,17 +83,18 @@ def test_a_deadline_must_pass_in_every_log_that_has_the_step():
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("worker", "skew", "expected"), [
-    ("475 charged o-1", 0, "holds"),
-    ("474 charged o-1", 0, "o-1"),
+    ("475 charged o-1", None, "holds"),
+    ("474 charged o-1", None, "o-1"),
     ("474 charged o-1", "1s", "holds"),
     ("495 charged o-1", "1ms", "o-1"),
-    ("09:00:00 charged o-1", 0, "holds"),
-    ("08:59:58 charged o-1", 0, "o-1"),
-    ("2026-03-04T11:00:00.601+02:00 charged o-1", 0, "holds"),
-    ("2026-03-04 07:00:00.601 charged o-1", 0, "unknown"),
-    ("2026-03-04 11:00:00.101 charged o-1", 0, "unknown"),
-    ("1 started / charged o-1", 0, "unknown"),
-    ("charged o-1", 0, "unknown"),
+    ("09:00:00 charged o-1", None, "holds"),
+    ("08:59:58 charged o-1", None, "o-1"),
+    ("2026-03-04T11:00:00.601+02:00 charged o-1", None, "holds"),
+    ("2026-03-04 07:00:00.601 charged o-1", None, "unknown"),
+    ("2026-03-04 11:00:00.101 charged o-1", None, "unknown"),
+    ("2026-03-04 07:00:00.601 charged o-1", 0, "o-1"),
+    ("1 started / charged o-1", None, "unknown"),
+    ("charged o-1", None, "unknown"),
 ])  # fmt: skip
 def test_the_order_between_logs_allows_for_their_clocks(worker, skew, expected):
     logs = {"web.log": "501 queued o-1", "worker.log": worker}

@@ -118,7 +118,7 @@ def test_a_window_that_lacks_a_write_says_what_to_do(tmp_path):
     result = check()
     assert result.verdict is UNKNOWN and result.suspected
     assert "a write in another part of the run may explain it" in result.reasons[0]
-    assert result.tried[-2].startswith("--skew 0") and "as a whole" in result.tried[-1]
+    assert result.tried[-2].endswith("--skew 0") and "as a whole" in result.tried[-1]
     assert check(skew=0).verdict is VIOLATED
 
 

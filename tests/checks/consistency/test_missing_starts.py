@@ -69,7 +69,10 @@ def test_the_verdict_covers_all_possible_starts(search):
         lines, calls = draw_log(rng)
         answers = {linearizable(chosen) for chosen in product(*calls)}
         expected = 3 if len(answers) == 2 else int(not answers.pop())
-        assert judge(";".join(lines), timed=rng.random() < 0.5) == expected, lines
+        timed = rng.random() < 0.5
+        # The oracle takes each line for the end of its call, which a marked time declares.
+        templates = {"{time} " * timed + text: meaning for text, meaning in LINES.items()}
+        assert judge(";".join(lines), templates, timed=timed) == expected, lines
 
 
 @pytest.mark.slow

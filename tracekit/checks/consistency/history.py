@@ -25,9 +25,9 @@ from tracekit.history.models.choice import Chosen
 from tracekit.history.models.transactions import TRANSACTIONS
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, out_of_turn
 from tracekit.history.sessions import READS
-from tracekit.order.physical_clocks.clock_sources import Ordering, name_orderings
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, ListColumn
+lazy from tracekit.order.physical_clocks.clock_sources import Ordering, name_orderings
 
 Operation = int | np.integer[Any]
 

@@ -12,7 +12,7 @@ from tracekit.results import CheckResult, Edge, Violation
 from tracekit.trace.run import MACHINE
 from tracekit.trace.trace import Trace
 
-DECLARE = "--skew 0 if all times come from one clock, or else a bound such as --skew 1ms"
+DECLARE = "if all times come from one clock: --skew 0"
 
 
 def doubt_uptimes(result: CheckResult) -> CheckResult:
@@ -21,7 +21,7 @@ def doubt_uptimes(result: CheckResult) -> CheckResult:
         "the times are not dates, so each log may count from its own start, "
         "and times from different logs cannot be compared"
     )
-    steps = ("--skew 0 if all logs count from the same moment", "log dates and times of day")
+    steps = ("if all logs count from the same moment: --skew 0", "log dates and times of day")
     return replace(result, reasons=(why,), tried=steps, certificate=None)
 
 

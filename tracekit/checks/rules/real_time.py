@@ -8,7 +8,6 @@ from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.words import duration
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.timeline import Timeline
-from tracekit.order.physical_clocks.clock_sources import name_orderings
 from tracekit.order.physical_clocks.offsets import UNBOUNDED, Offsets, offsets_of
 from tracekit.order.physical_clocks.shared_clock import (
     MAX_READING,
@@ -28,6 +27,7 @@ from tracekit.order.physical_clocks.sources import (
 )
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS, has_file_order
 from tracekit.results import ORDERINGS
+lazy from tracekit.order.physical_clocks.clock_sources import name_orderings
 
 BY_MESSAGES = (
     "clock offsets estimated from messages, assuming no drift or jumps (some messages are stamped "

@@ -6,6 +6,7 @@ Their order stays.
 from collections.abc import Iterable
 from itertools import pairwise
 
+from tracekit.order.physical_clocks.clock_sources import are_uptimes
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.trace import Trace
 
@@ -37,6 +38,8 @@ larger."""
 SHORT_LEAP = 1000
 DAY_NS = 86_400 * 10**9
 YEAR_NS = 365 * DAY_NS
+SOME_DATE_NS = 946_684_800 * 10**9
+"""The dates of several clocks count from here, since nothing would limit the offsets of uptimes."""
 
 Replacements = dict[str, dict[int, int]]
 """By column, the replacement of each number."""
@@ -48,6 +51,9 @@ def replace_readings(trace: Trace, *, keep_distances: bool) -> Replacements:
     keep_distances: treat logical times as counters, for a violation that measures them.
     """
     replacements = _replace_times(trace)
+    if len(set(trace.run.sources.values())) > 1 and not are_uptimes(trace):
+        for name, times in replacements.items():
+            replacements[name] = {old: new + SOME_DATE_NS for old, new in times.items()}
     for names in (TOKENS, LOGICAL_TIMES, *COUNTERS):
         numbers = _numbers_in(trace, names)
         if names in COUNTERS or (keep_distances and names is LOGICAL_TIMES):

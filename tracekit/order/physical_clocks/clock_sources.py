@@ -48,8 +48,6 @@ class Sources:
 
 def count_sources(trace: Trace, processes: Int64) -> int:
     """Returns how many sources the times of some processes come from."""
-    if not trace.run.sources:
-        return 1
     return len(unique(Sources.of(trace).of_process[processes]))
 
 
@@ -75,6 +73,6 @@ def are_uptimes(trace: Trace) -> bool:
 
 def share_a_machine(trace: Trace, processes: Int64) -> bool:
     """Whether the run declares that some processes read the clock of one machine."""
-    if not trace.run.sources or count_sources(trace, processes) != 1:
+    if count_sources(trace, processes) != 1:
         return False
     return trace.run.sources.get(trace.processes[processes[0]], "").startswith(MACHINE)

@@ -39,10 +39,10 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import facts_of
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
-from tracekit.order.physical_clocks.clock_sources import count_sources, share_a_machine
 from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+lazy from tracekit.order.physical_clocks.clock_sources import count_sources, share_a_machine
 
 MAX_READING = 1 << 61
 """Bounds are capped at this, so that a clock reading plus a bound fits in 64 bits."""
@@ -116,13 +116,14 @@ def compare_clocks(
         and _messages_refute_one_clock(order(), processes)
     ):
         return Clocks(Basis.REFUTED, skew, None, None)
-    basis = Basis.DECLARED if share_a_machine(trace, processes) else Basis.ASSUMED
+    is_one_machine = trace.run.sources and share_a_machine(trace, processes)
+    basis = Basis.DECLARED if is_one_machine else Basis.ASSUMED
     return Clocks(basis, Skew.uniform(trace, 0), 0, None)
 
 
 def are_unbounded_sources(trace: Trace, processes: Int64, asked_ns: int | None) -> bool:
     """Whether these processes' times have several sources, and nobody has described their clocks."""
-    if asked_ns is not None or count_sources(trace, processes) < 2:
+    if asked_ns is not None or not trace.run.sources or count_sources(trace, processes) < 2:
         return False
     skew = Skew.declared(trace)
     has_own_clock = any(trace.processes[code] in trace.run.clocks for code in processes)

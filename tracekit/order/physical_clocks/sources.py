@@ -3,8 +3,8 @@
 from copy import copy
 
 from tracekit.base.statements import Assumed, Key, Statement, facts_of
-from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES
 from tracekit.trace.provenance.guesses import IN_LINE_ORDER, Guess
+lazy from tracekit.order.physical_clocks.clock_sources import ACROSS_SOURCES
 
 BY_INDEX = Statement(
     Assumed.REAL_TIME,

@@ -190,7 +190,7 @@ def test_only_one_of_two_files_may_have_gaps():
     rows = calls(("b", "get", None), ("a", "put", 1), ("b", "get", 1))
     rows = [row | {"time_s": at} for at, row in enumerate(rows)]
     files = [as_csv_of_pandas(rows[1:2], "a"), as_csv_of_pandas(rows[::2], "b")]
-    assert check(files, *STORE)[0] == HOLDS
+    assert check(files, *STORE, options="--skew 0")[0] == HOLDS
 
 
 @pytest.mark.slow

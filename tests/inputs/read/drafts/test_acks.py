@@ -35,7 +35,8 @@ def write_history(folder, header, labels, last_read):
 )
 @pytest.mark.parametrize(("last_read", "code"), [(2, 0), (1, 1)])
 def test_an_ack_is_the_response(tmp_path, header, labels, last_read, code):
-    assert tracekit.analyze(write_history(tmp_path, header, labels, last_read)).exit_code == code
+    file = write_history(tmp_path, header, labels, last_read)
+    assert tracekit.analyze(file, order="lines").exit_code == code
 
 
 @pytest.mark.sweep(quick=1)

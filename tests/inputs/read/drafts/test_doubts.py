@@ -41,7 +41,13 @@ MISREAD = {
         f"{iso(150)},put,2,5",
     ],
     "unsure.lock.name": [
-        row(ts=iso(9 * k + at), worker=f"{who}{k}", event=f"lock {did}", lock="l", mode=f"m{who}")
+        row(
+            ts=iso(900 * k + 100 * at),
+            worker=f"{who}{k}",
+            event=f"lock {did}",
+            lock="l",
+            mode=f"m{who}",
+        )
         for k in range(2)
         for at, who, did in TURNS
     ],

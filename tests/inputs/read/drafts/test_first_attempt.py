@@ -185,7 +185,7 @@ def test_paths_into_lists_of_any_shape() -> None:
 )
 def test_two_lock_holders_are_found_in_other_wordings(begins: str, ends: str) -> None:
     for t, name in enumerate("ab"):
-        Path(name).write_text(f"[{iso(t)}] [INFO] {begins}\n[{iso(t + 5)}] [INFO] {ends}\n")
+        Path(name).write_text(f"[{iso(t)}] [INFO] {begins}\n[{iso(t + 5000)}] [INFO] {ends}\n")
     for drafted_from in ([Path("a"), Path("b")], [Path("a")]):
         Path("m.toml").write_text(draft(drafted_from).text)
         assert "VIOLATED lock.mutual-exclusion" in run("analyze a b --from m.toml")

@@ -80,7 +80,7 @@ def test_locks_that_nobody_shares_do_not_pass() -> None:
     turns = [(1, "acquired"), (2, "acquired"), (1, "released"), (2, "released")]
     command = (
         "analyze "
-        f"{drafted('log', [f'{iso(k)} [w{n}] {did} lock {30 + n}' for k, (n, did) in enumerate(turns)])}"
+        f"{drafted('log', [f'{iso(100 * k)} [w{n}] {did} lock {30 + n}' for k, (n, did) in enumerate(turns)])}"
     )
     assert "no lock ever has a second holder" in (output := run(command)) and "exit 3" in output
     text = re.sub(
@@ -164,8 +164,8 @@ def test_tables_with_the_same_clients_may_be_two_runs() -> None:
         ["client,op,key,value,start,end", f"a,put,x,{v},{v},{v}", f"b,get,x,{v},6,7"]
         for v in (1, 3)
     ]
-    assert "--separate" in (output := infer(*tables)) and "exit 3" in output
-    assert "exit 1" in infer(*tables, options="--join")
+    assert "--separate" in (output := infer(*tables, options="--skew 0")) and "exit 3" in output
+    assert "exit 1" in infer(*tables, options="--join --skew 0")
 
 
 @pytest.mark.slow

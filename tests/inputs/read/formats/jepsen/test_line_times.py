@@ -80,7 +80,7 @@ def test_times_go_on_past_midnight():
 @pytest.mark.parametrize(("value", "code"), [(4, 1), (8, 0)])
 def test_a_file_keeps_the_order_of_its_lines(times, options, value, code):
     first = [*WRITES, (2, "read", value, *times)]
-    assert joined(first, [(1, "read", 8, 20, 25)], options=options) == code
+    assert joined(first, [(1, "read", 8, 20, 25)], options=f"{options} --skew 0") == code
     assert run(f"analyze a.txt {options}")[0] == code
     # A new client whose times go back may be another log that was pasted below.
     assert run("analyze a.txt")[0] == (3 if options else code)

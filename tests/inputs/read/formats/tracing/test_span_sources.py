@@ -195,7 +195,9 @@ def test_a_history_in_several_files(tmp_path: Path, read: int, code: int) -> Non
         for spans, writer in zip(parts, WRITERS, strict=True)
     ]
     done = CliRunner().invoke(
-        tracekit_command, ["analyze", *files, "--from", MAPPING], standalone_mode=False
+        tracekit_command,
+        ["analyze", *files, "--from", MAPPING, "--skew", "0"],
+        standalone_mode=False,
     )
     assert done.return_value == code and "sampling" in done.output
     assert ("(jaeger.json:" in done.output) == bool(code)
