@@ -132,18 +132,29 @@ def test_exported_csv_keeps_the_escape_sequences_in_its_values():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("encoding", WIDE)
-def test_wide_text_is_read_even_if_another_program_has_appended_to_it(encoding):
+def test_wide_text_is_read(encoding):
     assert exit_code(HEALTHY.encode(encoding)) == 0
     assert exit_code((HEALTHY + RIVAL).encode(encoding)) == 1
-    assert exit_code(HEALTHY.encode(encoding) + f"go\n{RIVAL}".encode()) == 1
 
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("encoding", WIDE)
-@pytest.mark.parametrize("word", ["won", "当选"])
-def test_a_short_or_foreign_line_after_wide_text_is_read(encoding, word):
+@pytest.mark.parametrize("word", ["won", "当选", "leads term"])
+def test_a_line_of_utf_8_in_wide_text_is_refused(encoding, word):
     healthy, rival, line = (text.replace("leads term", word) for text in (HEALTHY, RIVAL, LEADER))
-    assert exit_code(healthy.encode(encoding) + rival.encode(), line) == 1
+    after = healthy.encode(encoding) if word == "leads term" else b""
+    with pytest.raises(tracekit.TracekitError, match="has lines in another encoding"):
+        exit_code(healthy.encode(encoding) + rival.encode() + after, line)
+
+
+@pytest.mark.parametrize("mark", [b"", b"\xef\xbb\xbf"])
+def test_names_that_differ_in_one_odd_byte_stay_distinct(mark):
+    assert exit_code(mark + b"n\xe9 leads term 3\nn\xe8 leads term 3\n") == 1
+
+
+@pytest.mark.parametrize("start", [b"\0", b"-\0", b"-\0\0\0"])
+def test_stray_zeros_do_not_make_a_text_wide(start):
+    assert exit_code(start + f"\n{HEALTHY}{RIVAL}".encode()) == 1
 
 
 def test_wide_text_without_a_mark_is_refused_by_name_if_it_is_followed():

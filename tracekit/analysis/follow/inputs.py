@@ -18,8 +18,7 @@ from tracekit.analysis.parts.stats import ChunkSummary
 from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader
-from tracekit.inputs.open.encodings import is_wide
-from tracekit.inputs.open.text import head_of, is_binary
+from tracekit.inputs.open.text import head_of, is_binary, is_wide
 from tracekit.inputs.recognize.choice import ByFormat, Choice
 from tracekit.inputs.recognize.detection import recognise
 from tracekit.trace.parquet import MAGIC

@@ -10,10 +10,9 @@ from tracekit.inputs.chunked.jepsen import Maps, OperationLines
 from tracekit.inputs.chunked.native import Csv, JsonLines
 from tracekit.inputs.config import Config
 from tracekit.inputs.open.compression import compression_of
-from tracekit.inputs.open.encodings import is_wide
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
-from tracekit.inputs.open.text import head_of
+from tracekit.inputs.open.text import head_of, is_wide
 from tracekit.inputs.open.wrappers.prefixes import is_otlp, is_wrapped
 from tracekit.inputs.read.chunk_scope import not_in_chunks
 from tracekit.inputs.read.mappings.shipped import FOLDER

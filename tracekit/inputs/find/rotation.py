@@ -17,9 +17,9 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.inputs.find.table_parts import as_one_file, natural_order
 from tracekit.inputs.open.compression import SUFFIXES
-from tracekit.inputs.open.encodings import as_utf8, detect_encoding
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.memory_files import MemoryPath, Origin, Tree
+from tracekit.inputs.open.text import as_utf8, has_own_encoding
 from tracekit.inputs.open.wrappers.prefixes import is_otlp, is_otlp_json
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.provenance.accounts import Account, Shape
@@ -156,7 +156,7 @@ def _as_joinable(data: bytes) -> bytes:
     """Returns a text as whole lines of UTF-8, and protobuf as it is."""
     if is_otlp(data) and not is_otlp_json(data):
         return data
-    text = as_utf8(data) if detect_encoding(data) else data
+    text = as_utf8(data) if has_own_encoding(data) else data
     return text + b"\n" if text and not text.endswith(b"\n") else text
 
 

@@ -21,14 +21,9 @@ from tracekit.base.memory import release_freed
 from tracekit.base.threads import processors
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.compression import limit_in_memory
+from tracekit.inputs.open.escape_codes import are_data, remove_escapes
 from tracekit.inputs.open.files import open_binary, read_block, size_of
-from tracekit.inputs.open.text import (
-    MAX_FIRST_LINE,
-    Decoder,
-    decoder_of_stream,
-    limit_lines,
-    open_stream,
-)
+from tracekit.inputs.open.text import MAX_FIRST_LINE, limit_lines, open_stream, valid_utf8
 from tracekit.inputs.parse.lines import after_last_line, offsets_of, slices
 
 PIECE = 1 << 22
@@ -92,7 +87,7 @@ class Text:
         self._at_once = is_partial and processors() == 1
         self.size = self.lines = 0
         self.ends_with_feed = False
-        self._decoder = Decoder(keeps_escapes=True)
+        self._keeps_escapes = contents is not None
         self._sizes: list[int] = []
         self._first_lines: list[int] = []
         self._kept: dict[int, Piece] = {}
@@ -121,7 +116,6 @@ class Text:
     def _blocks(self, cut: Callable[[bytes], int], may_be_too_long: bool) -> Iterator[bytes]:
         if self._contents is None:
             self.size, is_compressed = size_of(self.path)
-            self._decoder = decoder_of_stream(self.path)
         else:
             self.size = len(self._contents)
             is_compressed = may_be_too_long = False
@@ -159,7 +153,8 @@ class Text:
         return open_stream(self.path) if self._contents is None else io.BytesIO(self._contents)
 
     def _piece(self, number: int, line: int, raw: bytes) -> Piece:
-        data = self._decoder.decode(raw, is_start=number == 0)
+        self._keeps_escapes |= number == 0 and are_data(raw)
+        data = valid_utf8(raw) if self._keeps_escapes else remove_escapes(valid_utf8(raw))
         return Piece(number, line, data, offsets_of(b"\n", data))
 
     def keep(self, piece: Piece) -> None:

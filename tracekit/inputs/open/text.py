@@ -1,26 +1,22 @@
 """Opens a file as clean text: UTF-8, without a byte order mark or escape sequences.
 
-Whole files, their starts, their pieces and the chunks of a growing log all pass through `Decoder`.
+Nothing that reads the text needs to know how it was encoded.
 """
 
 import codecs
 import io
+import json
+import re
 from pathlib import Path
 from typing import IO, NamedTuple
 
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.encodings import (
-    SAMPLE,
-    as_utf8,
-    convert,
-    detect_encoding,
-    is_wide,
-    without_mark,
-)
 from tracekit.inputs.open.escape_codes import are_data, remove_escapes
 from tracekit.inputs.open.files import open_binary, read_binary, read_block
 
+SAMPLE = 512
+"""An encoding is detected from this many bytes."""
 HEAD = 1 << 16
 """A format is recognized by this many bytes from the start of the file."""
 MAX_FIRST_LINE = 1 << 26
@@ -28,28 +24,16 @@ MAX_FIRST_LINE = 1 << 26
 MAX_LINE = 2_000_000_000
 """The limit on the bytes of a line, in a format with one record per line. An Arrow string holds
 little more."""
+LATIN_1 = "tracekit.latin-1"
+"""Reads the bytes that are not UTF-8, so that two names that differ in one of them stay distinct."""
 
 
-class Decoder(NamedTuple):
-    """How the bytes of one file become clean text.
+def _as_latin_1(error: UnicodeError) -> tuple[str, int]:
+    assert isinstance(error, UnicodeDecodeError), "the handler is only used for decoding"
+    return error.object[error.start : error.end].decode("latin-1"), error.end
 
-    encoding: see `detect_encoding`.
-    """
 
-    encoding: str = ""
-    keeps_escapes: bool = False
-
-    @classmethod
-    def of(cls, start: bytes, encoding: str = "", *, keep_escapes: bool = False) -> Decoder:
-        """Returns the decoder for a file, given its start and what a mapping says about it."""
-        return cls(detect_encoding(start, encoding), keep_escapes or are_data(start))
-
-    def decode(self, lines: bytes, *, is_start: bool = True) -> bytes:
-        """Returns some lines of the file as clean text."""
-        text = convert(lines, self.encoding)
-        if is_start:
-            text = without_mark(text)
-        return text if self.keeps_escapes else remove_escapes(text)
+codecs.register_error(LATIN_1, _as_latin_1)
 
 
 class Start(NamedTuple):
@@ -59,20 +43,69 @@ class Start(NamedTuple):
     is_all: bool
 
 
-def clean_text(data: bytes) -> bytes:
-    """Returns bytes that are already in memory as clean text."""
-    return Decoder.of(data).decode(data)
+def is_wide(start: bytes) -> bool:
+    """Whether a file is text in UTF-16 or UTF-32, so that its bytes cannot be split into lines."""
+    encoding = json.detect_encoding(start)
+    if not encoding.endswith(("-le", "-be")):
+        return encoding in ("utf-16", "utf-32")
+    # There is no byte order mark, so the zeros may belong to the integers of a binary file.
+    text = start[:SAMPLE].decode(encoding, "replace")
+    return "\0" not in text and re.search(r"[ -~]{2}", text) is not None
+
+
+def has_own_encoding(start: bytes) -> bool:
+    """Whether a text shows its encoding, which then takes precedence over a declared one."""
+    return is_wide(start) or start.startswith(codecs.BOM_UTF8)
+
+
+def as_utf8(data: bytes, declared: str = "") -> bytes:
+    """Converts a text to UTF-8 without a byte order mark."""
+    if is_wide(data):
+        data = data.decode(json.detect_encoding(data), "replace").encode()
+    elif declared and not has_own_encoding(data):
+        data = data.decode(declared, "replace").encode("utf-8", "replace")
+    return valid_utf8(_without_mark(data))
+
+
+def valid_utf8(data: bytes) -> bytes:
+    """Reads the bytes that are not UTF-8 as Latin-1."""
+    return data if data.isascii() else data.decode("utf-8", LATIN_1).encode()
+
+
+def _without_mark(text: bytes) -> bytes:
+    """Removes the byte order mark from UTF-8. A program that converted it may have added one."""
+    return text.removeprefix(codecs.BOM_UTF8).removeprefix(codecs.BOM_UTF8)
+
+
+def clean_text(data: bytes, encoding: str = "", *, keep_escapes: bool = False) -> bytes:
+    """Returns a text that is already in memory as clean text."""
+    text = as_utf8(data, encoding)
+    return text if keep_escapes or are_data(text) else remove_escapes(text)
 
 
 def read_text(path: Path, encoding: str = "", *, keep_escapes: bool = False) -> bytes:
     """Returns a whole file as clean text.
 
-    Raises TracekitError like `read_binary`, or TK117 if a line is too long.
+    Raises TracekitError like `read_binary`, TK117 if a line is too long, or TK201 if the encoding
+    changes.
     """
     data = read_binary(path)
     if len(data) > MAX_LINE:
         limit_lines(io.BytesIO(data), path)
-    return Decoder.of(data, encoding, keep_escapes=keep_escapes).decode(data)
+    if is_wide(data):
+        _refuse_appended_lines(data, path)
+    return clean_text(data, encoding, keep_escapes=keep_escapes)
+
+
+def _refuse_appended_lines(wide_text: bytes, path: Path) -> None:
+    """Raises TK201 for lines of UTF-8, which would pass for Chinese and hide their events."""
+    if re.search(rb"\n\0{0,3}[ -~\t\r]{12,}\n(?!\0)|[^\0]{2}\n\Z", wide_text):
+        raise TracekitError(
+            "TK201",
+            "the file starts in UTF-16 or UTF-32, but has lines in another encoding",
+            at=str(path),
+            help="let each program write its own file, or let all of them write UTF-8",
+        )
 
 
 def read_start(path: Path, size: int, *, finish_line: bool = False) -> Start:
@@ -111,17 +144,20 @@ def limit_lines(stream: IO[bytes], path: Path) -> None:
 def head_of(path: Path) -> bytes:
     """Returns a file's first `HEAD` decompressed bytes, or its whole first line if that is longer.
 
-    The file may be binary, so only a wide encoding is converted. Raises like `read_binary`.
+    The file may be binary, so only a wide encoding is converted. There is no byte order mark.
+    Raises like `read_binary`.
     """
     with open_binary(path) as stream:
         head = stream.read(HEAD)
         if is_wide(head):
             return as_utf8(head)
-        return head if b"\n" in head else head + stream.readline(MAX_FIRST_LINE)
+        if b"\n" not in head:
+            head += stream.readline(MAX_FIRST_LINE)
+    return _without_mark(head)
 
 
 def open_stream(path: Path) -> IO[bytes]:
-    """Opens a text so that it can be split into lines, which are then decoded one piece at a time.
+    """Opens a text so that it can be split into lines, which then go through `valid_utf8`.
 
     It has no byte order mark. A wide encoding, which is rare, is converted all at once.
     """
@@ -130,16 +166,8 @@ def open_stream(path: Path) -> IO[bytes]:
     if is_wide(start):
         return io.BytesIO(read_text(path))
     stream = open_binary(path)
-    if start.startswith(codecs.BOM_UTF8):
-        stream.read(len(codecs.BOM_UTF8))
+    stream.read(len(start) - len(_without_mark(start)))
     return stream
-
-
-def decoder_of_stream(path: Path) -> Decoder:
-    """Returns the decoder for the pieces of `open_stream`."""
-    with open_binary(path) as stream:
-        start = read_block(stream, SAMPLE, path)
-    return Decoder(keeps_escapes=True) if is_wide(start) else Decoder.of(start)
 
 
 def first_line(data: bytes) -> str:

@@ -12,8 +12,7 @@ from typing import NamedTuple
 
 Test = Callable[[bytes], bool]
 
-BLANK = b"\xef\xbb\xbf \t\n\r\f\v"
-"""The bytes of a byte order mark, and whitespace."""
+BLANK = string.whitespace.encode()
 ESCAPE = b"\\u00"
 """In JSON, this may spell any letter of a key."""
 DELIMITERS = b",;\t|\r\n"

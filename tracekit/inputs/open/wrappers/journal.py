@@ -8,7 +8,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.inputs.open.encodings import valid_utf8
+from tracekit.inputs.open.text import valid_utf8
 from tracekit.inputs.open.wrappers.lines import (
     Fields,
     concatenate,

@@ -10,7 +10,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
-from tracekit.inputs.open.encodings import valid_utf8
+from tracekit.inputs.open.text import valid_utf8
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.trace.columns import numbers_of
 lazy from tracekit.inputs.parse.json.paths import extract_strings

@@ -5,7 +5,6 @@ A wrapper may say which container or host wrote each line, and when. Wrappers ne
 a match alone is often not enough.
 """
 
-import codecs
 import re
 from collections.abc import Callable, Sequence
 from itertools import pairwise
@@ -271,13 +270,13 @@ def _style_with_long_entries(lines: Sequence[str]) -> Wrapper | None:
 
 def is_export(data: bytes) -> bool:
     """Whether a file is the output of ``journalctl -o export``, which may have any bytes in it."""
-    return EXPORT.match(data[:HEAD].removeprefix(codecs.BOM_UTF8)) is not None
+    return EXPORT.match(data[:HEAD]) is not None
 
 
 def is_otlp_json(head: bytes) -> bool:
     """Whether a file starts with one of OpenTelemetry's export requests in JSON."""
     preamble = rb"(?:[\s\[]|(?:#|//|```).*\n)*+"
-    return re.match(preamble + OTLP_JSON, head[:HEAD].removeprefix(codecs.BOM_UTF8)) is not None
+    return re.match(preamble + OTLP_JSON, head[:HEAD]) is not None
 
 
 def is_otlp(head: bytes) -> bool:
@@ -316,6 +315,6 @@ def is_wrapped(head: bytes) -> bool:
     """
     if b"\0" in head[:HEAD]:
         return is_export(head)
-    text = head[:HEAD].removeprefix(codecs.BOM_UTF8).decode("utf-8", "replace")
+    text = head[:HEAD].decode("utf-8", "replace")
     lines = [line.rstrip("\r") for line in text.split("\n", SAMPLE)[:SAMPLE] if line.strip()]
     return has_escapes(head[:HEAD]) or is_pasted(head) or wrapper_of(lines) is not None

@@ -18,11 +18,10 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.open.escape_codes import IN_SYSLOG, SEQUENCE, has_escapes
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
-from tracekit.inputs.open.text import clean_text, head_of, read_text
+from tracekit.inputs.open.text import as_utf8, clean_text, head_of, read_text
 from tracekit.inputs.open.wrappers import journal
 from tracekit.inputs.open.wrappers.docker_json import read_docker_json
 from tracekit.inputs.open.wrappers.lines import (

@@ -15,7 +15,7 @@ import pyarrow as pa
 lazy import pyarrow.compute as pc  # It is slow to import, and most logs have no seam.
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.inputs.open.encodings import GARBAGE
+from tracekit.inputs.open.undecoded import GARBAGE
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.trace.columns import matching
 lazy from tracekit.inputs.parse.regex.expressions import Expression  # It is slow to import.

@@ -44,8 +44,8 @@ from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
 from tracekit.inputs.open.pieces import Text
+from tracekit.inputs.open.undecoded import UNDECODED, may_be_undecoded
 from tracekit.inputs.open.wrappers.losses import LOSS, list_losses, may_report_loss, parse_loss
 from tracekit.inputs.parse.lines import all_lines, count_of, offsets_of, slices
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects

@@ -19,7 +19,7 @@ from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import common_prefix, split_words
 from tracekit.english.lists import WORDS, word_list
-from tracekit.inputs.open.encodings import GARBAGE
+from tracekit.inputs.open.undecoded import GARBAGE
 from tracekit.inputs.parse.names import without_names
 from tracekit.inputs.parse.regex.runs import group_alike, with_zeros
 from tracekit.inputs.parse.values import Values

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Sequence
 
-from tracekit.inputs.open.encodings import UNPRINTABLE
+from tracekit.inputs.open.undecoded import UNPRINTABLE
 
 BYTE = rf"(?-i:[{UNPRINTABLE}\xa0-\xff])"
 """Matches any character that an undecoded byte may have become."""

@@ -10,7 +10,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
-from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
+from tracekit.inputs.open.undecoded import UNDECODED, may_be_undecoded
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.regex.prefilter import search_with_words
 from tracekit.inputs.read.accounts.damage import GLUE, hold_any

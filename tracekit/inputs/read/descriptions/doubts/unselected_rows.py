@@ -9,7 +9,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, concat, unique
 from tracekit.base.spelling import letters_of
 from tracekit.english.outcomes import Meaning, find_meaning
-from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
+from tracekit.inputs.open.undecoded import UNDECODED, may_be_undecoded
 from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
 from tracekit.inputs.read.descriptions.log import DescribedLog

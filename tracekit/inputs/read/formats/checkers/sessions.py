@@ -259,7 +259,7 @@ def _malformed_line(path: Path, data: bytes, index: int, want: str) -> TracekitE
 
 def starts_with_match(pattern: str, head: bytes) -> bool:
     """Whether the text starts with a match of the pattern, after any whitespace."""
-    return re.match(rb"(?:\xef\xbb\xbf)?\s*+" + pattern.encode(), head) is not None
+    return re.match(rb"\s*+" + pattern.encode(), head) is not None
 
 
 def column(array: pa.Array) -> Column:

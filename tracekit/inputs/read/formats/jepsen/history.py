@@ -57,7 +57,7 @@ BETWEEN = r"^(?:[\s,()\[\]]|;[^\n]*|#[A-Za-z]\w*[./][\w./-]+)*$"
 CLUES = Clues(suspect=r'[:"](?:type|process|value|index|time|f|invoke|ok|fail|info)\b|\}[\s\],]*$')
 MAX_GROWTH = 3
 """A file is less than this many times as long as its text in UTF-8."""
-_BEFORE = re.compile(rb"(?:\xef\xbb\xbf)?(?:[\s,(\[]|;[^\n]*\n|#[\w./-]+)*\{")
+_BEFORE = re.compile(rb"(?:[\s,(\[]|;[^\n]*\n|#[\w./-]+)*\{")
 _PROCESS = re.compile(rb':(?:process|value|f)\s|"process"\s*:\s*["\d-]')
 
 

@@ -10,7 +10,6 @@ before it is missing.
 import json
 import re
 from bisect import bisect_right
-from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -154,7 +153,7 @@ def _open(path: Path, scope: ChunkScope) -> tuple[Text, Ledger]:
     """Returns a text with one record on each line, and its ledger."""
     text = Text(path, is_partial=scope.is_chunked)
     records = None
-    if DOCUMENT.match(head_of(path).removeprefix(BOM_UTF8)):
+    if DOCUMENT.match(head_of(path)):
         records = split_documents(*split_lines(read_text(path)), REQUIRED, str(path))
         if records:
             scope.require_whole("JSON that is not one object per line", "write one object per line")

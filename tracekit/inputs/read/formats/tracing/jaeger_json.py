@@ -33,7 +33,7 @@ INSTANCE = ("service.instance.id", "hostname", "host.name", "ip")
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the file starts with Jaeger's field names."""
-    start = head.lstrip(b"\xef\xbb\xbf \t\r\n")
+    start = head.lstrip()
     return (
         start.startswith((b"{", b"["))
         and b'"traceID"' in start

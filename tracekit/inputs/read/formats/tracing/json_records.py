@@ -15,9 +15,8 @@ from numpy.typing import NDArray
 from tracekit.base.immutable import immutable
 from tracekit.base.nesting import parse_json
 from tracekit.base.words import SHOWN
-from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.open.files import read_block
-from tracekit.inputs.open.text import open_stream
+from tracekit.inputs.open.text import open_stream, valid_utf8
 from tracekit.inputs.parse.lines import numbered_lines
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.kernels.engine import kernels
@@ -293,7 +292,9 @@ def _split_records(piece: bytes, records: int) -> list[bytes | None]:
     run_count = kernel(
         np.frombuffer(text, np.uint8), np.empty(0, np.uint8), 0, 0, state, runs, lines
     )
-    texts = [as_utf8(text[start:end]) for start, end, held in runs[:run_count].tolist() if held > 0]
+    texts = [
+        valid_utf8(text[start:end]) for start, end, held in runs[:run_count].tolist() if held > 0
+    ]
     if len(texts) == records:
         return [text if loads(b"[%b]" % text) else None for text in texts]
     return [None] * records
@@ -304,7 +305,7 @@ def loads(text: bytes) -> Any:
     try:
         return parse_json(text)
     except ValueError:
-        decoded = as_utf8(text)
+        decoded = valid_utf8(text)
         return loads(decoded) if decoded != text else None
 
 

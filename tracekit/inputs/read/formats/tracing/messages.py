@@ -10,7 +10,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, concat, isin
-from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.text import valid_utf8
 from tracekit.inputs.open.wrappers.otlp_values import hexadecimal
 from tracekit.inputs.read.formats.tracing.json_records import loads
 from tracekit.kernels.engine import kernels
@@ -93,7 +93,7 @@ class JsonMessages:
     @classmethod
     def parse(cls, text: bytes) -> JsonMessages | None:
         """Returns the elements of an array, or None if its structure is broken. O(bytes)."""
-        text = as_utf8(text)
+        text = valid_utf8(text)
         # Allocating for the worst case is free, because pages that are never written are never
         # mapped.
         table = np.empty((4, len(text)), np.int64)

@@ -48,7 +48,7 @@ def can_read(path: Path, head: bytes) -> bool:
 
     It may also start with OTLP's logs or metrics, and have spans later.
     """
-    start = head.lstrip(b"\xef\xbb\xbf \t\r\n")[:4096]
+    start = head.lstrip()[:4096]
     if not start.startswith(b"{"):
         return False
     if any(f'"{name}"'.encode() in start for name in RESOURCES):

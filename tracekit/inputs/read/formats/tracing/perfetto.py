@@ -56,7 +56,7 @@ OPEN_END = 1 << 62
 ENTRY = np.dtype(
     [(name, np.int64) for name in ("what", "thread", "time", "end", "name", "flow", "line")]
 )
-_START = re.compile(rb"(?:\xef\xbb\xbf)?\s*([\[{])")
+_START = re.compile(rb"\s*([\[{])")
 _PHASE = re.compile(rb'"ph"\s*:\s*"\w"')
 
 

@@ -37,7 +37,7 @@ KINDS = {kind.name: int(kind) for kind in SpanKind}
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the file begins with a list of spans."""
-    start = head.lstrip(b"\xef\xbb\xbf \t\r\n")[:8192]
+    start = head.lstrip()[:8192]
     return start.startswith(b"[") and b'"traceId"' in start and b'"id"' in start
 
 
