@@ -1,5 +1,6 @@
 """Lists and maps as other tools print them, and the components that a list of counts stands for."""
 
+import datetime
 import json
 import random
 
@@ -30,6 +31,27 @@ def test_strings_survive_every_printer(show):
     if show is printed_by_duckdb and show(["x,y"]) == "[x,y]":
         pytest.skip("this version of DuckDB quotes nothing")
     assert parse_printed(show(STRINGS), str) == STRINGS
+
+
+@pytest.mark.parametrize(
+    "lists",
+    [
+        [[1, 2], [3], []],
+        [[0.5], [1.5, 2.5]],
+        [STRINGS, ["array([1], dtype=object)", "np.int64(3)"]],
+        [[["a"], ["b", "c"]], [[]]],
+        [{"term": 1, "command": ["set", "x"]}, {"term": 2, "command": None}],
+    ],
+)
+def test_lists_within_lists_survive_pandas(lists):
+    cell = pa.table({"log": [lists]}).to_pandas()["log"][0]
+    assert parse_printed(str(cell)) == lists
+
+
+@pytest.mark.parametrize("member", [np.arange(2000), datetime.date(2026, 3, 5)])
+def test_a_shortened_list_or_an_unknown_object_is_not_misread(member):
+    with pytest.raises(ValueError):
+        parse_printed(repr([member]), str)
 
 
 @pytest.mark.parametrize(

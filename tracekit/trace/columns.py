@@ -18,6 +18,9 @@ from tracekit.base.arrow_functions import call_function, cast, from_integers, ma
 from tracekit.base.packed import Packed, in_runs, indices, read_only
 from tracekit.base.threads import parallel_map, slices
 
+PADDED = r"^[\s\xa0]|[\s\xa0]$"
+"""Finds a space around a string."""
+
 
 @dataclass(frozen=True, eq=False)
 class Column:

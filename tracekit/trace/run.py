@@ -231,8 +231,9 @@ class Run:
         if not isinstance(subjects, dict) or not all(map(_is_texts, subjects.values())):
             subjects = {}
         for key in known.keys() & {"unsure", "unread"}:
-            questions = map(load_question, known[key])
-            known[key] = tuple(about_subjects(one, subjects.get(one, ())) for one in questions)
+            known[key] = tuple(
+                about_subjects(load_question(one), subjects.get(one, ())) for one in known[key]
+            )
         return cls(**known, other=raw)
 
     def to_json(self) -> str:

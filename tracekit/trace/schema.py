@@ -149,3 +149,13 @@ FIELDS: tuple[Field, ...] = (
 
 FIELD: dict[str, Field] = {field.name: field for field in FIELDS}
 REQUIRED: tuple[str, ...] = tuple(field.name for field in FIELDS if field.required)
+NAMES = (
+    "peer",
+    "fault.process",
+    "raft.vote",
+    "raft.leader",
+    "lock.holder",
+    "snapshot.channel_from",
+    "snapshot.process",
+)
+"""The columns that name a process."""

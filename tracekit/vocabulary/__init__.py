@@ -14,17 +14,6 @@ from tracekit.trace.trace import RECORD_KEY
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.history import describe_step
 
-NAMES = (
-    "peer",
-    "fault.process",
-    "raft.vote",
-    "raft.leader",
-    "lock.holder",
-    "snapshot.channel_from",
-    "snapshot.process",
-)
-"""The columns that name a process."""
-
 
 @cache
 def vocabularies() -> dict[str, Vocabulary]:

@@ -221,9 +221,10 @@ class TestText:
         self, tmp_path: Path, start: bytes, pack: Callable[[bytes], bytes]
     ) -> None:
         path = tmp_path / "text"
-        path.write_bytes(
-            pack(start + "é\n\0".encode() * 20 + b"\xe9\n\n" + b"long" * 20 + b"\r\n\0\nend")
-        )
+        data = "é\n\0".encode() * 20 + b"\xe9\n\n" + b"long" * 20 + b"\r\n\0\nend"
+        if start == b"\xff\xfe":
+            data = data.decode("latin-1").encode("utf-16-le")
+        path.write_bytes(pack(start + data))
         text = Text(path)
         lines = read_text(path).decode().splitlines(keepends=True)
         assert b"".join(piece.data for piece in text.pieces()) == text.whole() == read_text(path)

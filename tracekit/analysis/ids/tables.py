@@ -38,6 +38,7 @@ from tracekit.inputs.read.records import finding
 from tracekit.inputs.read.records.roles import list_times, names_own_time, unit_of
 from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.inputs.read.tables.dialect import EMPTY_ROW
+from tracekit.inputs.read.tables.header import Header
 from tracekit.inputs.read.tables.records import SAMPLE, RecordTable, as_ids
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.order.precedence.real_time import Direction, direction_of_steps
@@ -105,7 +106,7 @@ def _find_table(lines: LineTable, pers: Sequence[Per]) -> OpenLog | None:
     """Returns None unless some lines are CSV or JSON."""
     names = [per.text for per in pers if per.is_key]
     rows = finding.Rows(lines.numbers, lines.texts)
-    header = finding.find_header(lines.texts, names)
+    header = finding.find_header_in(lines.texts, names)
     if header and (header.has_any(names) or _is_header_of_csv(header, lines.file)):
         records = _read_csv(rows, header, lines.file)
         lines, kept = _join_long_cells(lines, records, header.row)
@@ -126,12 +127,12 @@ def _find_table(lines: LineTable, pers: Sequence[Per]) -> OpenLog | None:
     return _prepare(lines, LogCells(records, np.arange(len(lines)), rows.unit), pers)
 
 
-def _is_header_of_csv(header: finding.Header, file: str) -> bool:
+def _is_header_of_csv(header: Header, file: str) -> bool:
     """A first row with a digit may well be a step of some id."""
     return file.lower().endswith((".csv", ".tsv")) and not re.search(r"\d", "".join(header.names))
 
 
-def _read_csv(rows: finding.Rows, header: finding.Header, at: str) -> RecordTable:
+def _read_csv(rows: finding.Rows, header: Header, at: str) -> RecordTable:
     """Reads a table. A join may have repeated a name, which gets a number as it does in pandas."""
     repeats = [header.names[:place].count(name) for place, name in enumerate(header.names)]
     if any(repeats):

@@ -13,9 +13,8 @@ from tracekit.analysis.parts.rows import stack, with_columns, without_columns
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
 from tracekit.trace.columns import from_arrow, matching
 from tracekit.trace.join import first_seqs, has_line_order
-from tracekit.trace.schema import Kind
+from tracekit.trace.schema import NAMES, Kind
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import NAMES
 
 Meanings = Mapping[str, Mapping[str, str]]
 """For each column that names processes, what each name means. It is empty if no templates describe

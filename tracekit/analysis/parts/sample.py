@@ -18,8 +18,8 @@ from tracekit.english.labels import OUTCOME_NAMES
 from tracekit.history.operations import client_rows
 from tracekit.order.precedence import real_time
 from tracekit.trace.columns import Column, matching
+from tracekit.trace.schema import NAMES
 from tracekit.trace.trace import OUTCOME_WORD, WEIGHT, Trace
-from tracekit.vocabulary import NAMES
 lazy from tracekit.inputs.read.drafts.gate.whole_run import find_read_of_write
 
 MAX_SORTS = 4096

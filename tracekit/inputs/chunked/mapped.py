@@ -22,8 +22,9 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.building import OP_NAME
 from tracekit.inputs.read.mappings.events.channels import SENDER
 from tracekit.inputs.read.mappings.reader import read_with
-from tracekit.inputs.read.tables.csv_rows import Header, between_rows
-from tracekit.inputs.read.tables.dialect import DELIMITERS
+from tracekit.inputs.read.mappings.rows.csv_table import header_of
+from tracekit.inputs.read.tables.csv_rows import between_rows
+from tracekit.inputs.read.tables.header import Header
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.schema import Kind
@@ -81,14 +82,11 @@ class Mapped(Adapter):
 
     def chunk_end(self, data: bytes, context: bytes) -> int:
         """Splits a table outside quotes."""
-        if not self.is_table:
+        header = header_of(context or data, self.mapping.layout) if self.is_table else None
+        if header is None:
             return after_last_line(data)
-        delimiter = self.mapping.layout.delimiter or max(
-            DELIMITERS, key=(context or data)[:HEAD].decode("latin-1").count
-        )
-        return between_rows(Header(0, delimiter if delimiter.isascii() else ",", [], padded=True))(
-            data
-        )
+        delimiter = header.delimiter if header.delimiter.isascii() else ","
+        return between_rows(Header(0, delimiter, []))(data)
 
     def lookahead(self, size: int) -> int:
         """A call's computed end is moved if its process's next call seems to start before it."""

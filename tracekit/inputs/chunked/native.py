@@ -13,7 +13,7 @@ from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.inputs.read.formats.native import recording, recording_csv
 from tracekit.inputs.read.formats.native.log_metadata import NativeLog
-from tracekit.inputs.read.formats.native.recording_csv import MAX_HEADER, find_header
+from tracekit.inputs.read.formats.native.recording_csv import MAX_HEADER, find_own_header
 from tracekit.inputs.read.tables.csv_rows import between_rows
 from tracekit.inputs.read.tables.dialect import MAX_TITLE_LINES
 from tracekit.trace.join import first_seqs, mentioned_processes, with_coverage
@@ -53,7 +53,7 @@ class Csv(Adapter):
 
     def chunk_end(self, data: bytes, context: bytes) -> int:
         """Splits after the header and outside quotes."""
-        header = find_header(context or data[: after_last_line(data[:MAX_HEADER])])
+        header = find_own_header(context or data[: after_last_line(data[:MAX_HEADER])])
         if header is None:  # The reader says what is wrong.
             return after_last_line(data) if data.count(b"\n") >= MAX_TITLE_LINES else 0
         return between_rows(header._replace(line=0) if context else header)(data)

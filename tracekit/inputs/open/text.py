@@ -99,7 +99,8 @@ def read_text(path: Path, encoding: str = "", *, keep_escapes: bool = False) -> 
 
 def _refuse_appended_lines(wide_text: bytes, path: Path) -> None:
     """Raises TK201 for lines of UTF-8, which would pass for Chinese and hide their events."""
-    if re.search(rb"\n\0{0,3}[ -~\t\r]{12,}\n(?!\0)|[^\0]{2}\n\Z", wide_text):
+    line = rb"[ -~\t\r]{12,}\n"  # A wide line would have zeros.
+    if re.search(rb"\n%b|\n\0+%b(?!\0)|[^\0]{2}\n\Z" % (line, line), wide_text):
         raise TracekitError(
             "TK201",
             "the file starts in UTF-16 or UTF-32, but has lines in another encoding",

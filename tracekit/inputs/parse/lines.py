@@ -1,5 +1,6 @@
 """Splits text into lines, and joins them again."""
 
+import io
 from collections.abc import Iterator
 
 import numpy as np
@@ -35,6 +36,11 @@ def count_of(byte: bytes, data: bytes | memoryview) -> int:
 def first_lines(data: bytes, limit: int) -> list[bytes]:
     """Returns up to `limit` lines without splitting the rest."""
     return data.split(b"\n", limit)[:limit]
+
+
+def text_lines(data: bytes) -> Iterator[str]:
+    """Yields the lines with their line feeds, for a reader that needs only the first few."""
+    return (line.decode("utf-8", "replace") for line in io.BytesIO(data))
 
 
 def numbered_lines(data: bytes, first: int = 1) -> Iterator[tuple[int, bytes]]:

@@ -20,7 +20,7 @@ from tracekit.base.exact_json import EXACT, UNUSUAL_NUMBER, whole
 from tracekit.base.immutable import immutable
 from tracekit.base.nesting import MAX_DEPTH, parse_json, too_deep
 from tracekit.history.canonical import json_text
-from tracekit.trace.columns import Column, from_arrow, matching, numbers_of
+from tracekit.trace.columns import PADDED, Column, from_arrow, matching, numbers_of
 
 Codes = NDArray[np.int32]
 
@@ -403,6 +403,13 @@ def _parse_all(distinct: pa.StringArray) -> Any:
         return parse_json(joined.encode()) if plain else _DECODER.decode(joined)
     except ValueError, RecursionError:
         return [text if too_deep(text) else parse(text) for text in texts]
+
+
+def trim_names(values: Values) -> Values:
+    """Removes the spaces around strings."""
+    if not values.is_text or not matching(values.distinct, PADDED).any():
+        return values
+    return with_strings(values, pc.utf8_trim_whitespace(values.distinct))
 
 
 def with_strings(values: Values, distinct: pa.Array) -> Values:

@@ -8,7 +8,7 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import public_value
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 
@@ -57,6 +57,13 @@ def wrong_format(path: Path, name: str, found: str, want: str) -> TracekitError:
         found=found,
         want=want,
         help="omit --from to detect the format from the content, or see tracekit list formats",
+    )
+
+
+def empty_file(at: str) -> TracekitError:
+    """Returns error TK201 for a file that has nothing but blanks."""
+    return TracekitError(
+        "TK201", "the file is empty", at=at, want="a trace", kind=ErrorKind.EMPTY_FILE
     )
 
 

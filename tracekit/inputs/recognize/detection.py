@@ -15,7 +15,7 @@ from tracekit.inputs.open.text import (
     open_stream,
 )
 from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS, has_log_records
-from tracekit.inputs.read.format import Format, have_phrases
+from tracekit.inputs.read.format import Format, empty_file, have_phrases
 from tracekit.inputs.recognize.binaries import refuse_known_binary
 from tracekit.inputs.recognize.catalog import find_format, formats, formats_for
 from tracekit.inputs.recognize.signatures import SIGNATURES
@@ -157,10 +157,8 @@ def own_reader(path: Path, head: bytes) -> Format | None:
 
 def unknown_format(path: Path, head: bytes) -> TracekitError:
     """Returns error TK201 for a file that no format recognizes."""
-    if not head:
-        return TracekitError(
-            "TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE
-        )
+    if len(head) < HEAD and not head.strip():
+        return empty_file(str(path))
     refuse_known_binary(path, head)
     if has_log_records(path):
         error = TracekitError(

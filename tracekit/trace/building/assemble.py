@@ -17,11 +17,12 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.kernels.engine import kernels
 from tracekit.trace.building.steps import parse_steps
 from tracekit.trace.building.vectors import VECTORS
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
+from tracekit.trace.columns import PADDED, AnyColumn, Column, ListColumn, from_arrow, matching
 from tracekit.trace.run import Run
-from tracekit.trace.schema import FIELD, KINDS, REQUIRED, FindField, Type
+from tracekit.trace.schema import FIELD, KINDS, NAMES, REQUIRED, FindField, Type
 from tracekit.trace.trace import SetAside, SetAsides, Trace, process_order
 lazy from tracekit.trace.building.cell_types import with_field_types, with_listed_clocks
+lazy from tracekit.trace.origins.time_sources import with_sources_from
 
 SLICE = 1 << 16
 MAX_COLUMNS = 100_000
@@ -84,6 +85,7 @@ def assemble(
         columns = with_listed_clocks(columns, processes, twice_named, at)
     columns = _with_steps(columns)
     _require(columns, at)
+    columns = _with_trimmed_names(columns, processes)
     if not processes and "vclock" in columns and not _empty(columns["vclock"]):
         processes, statement = _find_components(columns, at, guessed, is_part=is_part)
         inferred += () if guessed else (statement,)
@@ -123,7 +125,7 @@ def assemble(
         rest = {name: column.take(good) for name, column in rest.items()}
         seq = seq.take(good) if isinstance(seq, Column) else None
 
-    return Trace(
+    trace = Trace(
         processes=order,
         components=components,
         process=process,
@@ -138,6 +140,11 @@ def assemble(
         kept=good,
         numbered=isinstance(seq, Column),
     )
+    # Another tool may have dropped the metadata that said which files the times came from.
+    source = trace.get("source") if find_field and trace.run == Run() else None
+    if source is not None and len(source.texts or ()) > 1:
+        return with_sources_from(trace, source)
+    return trace
 
 
 def _find_components(
@@ -265,6 +272,25 @@ def _with_steps(columns: Mapping[str, AnyColumn]) -> Mapping[str, AnyColumn]:
         return columns
     steps = parse_steps(texts, texts.filled)
     return {**columns, "txn": steps} if np.array_equal(steps.filled, texts.filled) else columns
+
+
+def _with_trimmed_names(
+    columns: Mapping[str, AnyColumn], components: Sequence[str]
+) -> Mapping[str, AnyColumn]:
+    """Removes the spaces around the names of processes, which nobody can see.
+
+    A name keeps them if the vector clocks know it only that way, or if its events are numbered.
+    """
+    is_numbered = "seq" in columns
+    known = set(components)
+    kept = {name for name in known if is_numbered or name.strip() not in known}
+    trimmed = dict(columns)
+    for field in ("process", *NAMES):
+        column = columns.get(field)
+        if isinstance(column, Column) and column.texts and matching(column.texts, PADDED).any():
+            names = pa.array([name if name in kept else name.strip() for name in _texts(column)])
+            trimmed[field] = from_arrow(names.take(pa.array(column.array, mask=~column.filled)))
+    return trimmed
 
 
 def _require(columns: Mapping[str, AnyColumn], at: str) -> None:

@@ -4,7 +4,7 @@ Each tool prints them in its own way::
 
     JSON     [1, 2]    ["a", "b c"]   {"n1": 3}
     Python   [1, 2]    ['a', 'b c']   {'n1': 3}   [('n1', 3)]
-    NumPy    [1. 2.]   ['a' 'b c']
+    NumPy    [1. 2.]   ['a' 'b c']    [array([1, 2]) array(['a'], dtype=object)]
     DuckDB   [1, 2]    [a, b c]       {'n1': 3}   {n1=3}
 
 `parse_printed` reads one cell. `parse_clocks` reads a column, and needs no Python objects for the
@@ -38,7 +38,12 @@ _NULLS = ("None", "NULL", "null", "nan")
 _BOOLEANS = {"True": True, "true": True, "False": False, "false": False}
 _NUMBER = r"-?(?:0|[1-9]\d{0,99})(?:\.\d*)?(?:e[-+]\d\d)?"
 _SCALAR = re.compile(rf"(?:{_NUMBER}|None|nan|True|False|\.\.\.)")
-_TOKEN = re.compile(r"""(?s)'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+"|[^,'"\[\](){}]+|[^,]""")
+_CALL = r"(?<![\w.])[A-Za-z_][\w.]*+\("
+_WRAPPER = re.compile(r"(?:array|list|np\.\w+)\(")
+"""Matches the start of a call that stands for its first argument."""
+_TOKEN = re.compile(
+    rf"""(?s)'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+"|{_CALL}|(?:(?!{_CALL})[^,'"\[\](){{}}])++|[^,]"""
+)
 _ESCAPE = re.compile(r"(?s)\\(x\w{2}|u\w{4}|U\w{8}|.)")
 _OPENING = {"]": "[", ")": "(", "}": "{"}
 _ENTRY = re.compile(
@@ -72,15 +77,21 @@ def parse_printed(text: str, read_word: ReadWord = as_scalar) -> Any:
 
     # Each bracket that is open has its members so far. Those of a map are keys and values in turn.
     stack: list[tuple[str, list[Any]]] = [("", [])]
-    for token in _TOKEN.findall(re.sub(r"\bnp\.\w+\(([\w.+-]+)\)", r"\1", text)):
+    for token in _TOKEN.findall(text):
         bracket, members = stack[-1]
-        if token in _OPENING.values():
+        is_in_wrapper = len(bracket) > 1 and bool(members)
+        if token in _OPENING.values() or _WRAPPER.fullmatch(token):
             stack.append((token, []))
+        elif is_in_wrapper and token == ")":
+            stack.pop()
+            stack[-1][1].append(members[0])
         elif _OPENING.get(token) == bracket:
             stack.pop()
             stack[-1][1].append(_as_map(members) if bracket == "{" else members)
-        elif token in (*_OPENING, "'", '"'):
+        elif token in (*_OPENING, "'", '"') or token.endswith("("):
             raise ValueError(text)
+        elif is_in_wrapper:  # Further arguments, such as the dtype, are no data.
+            continue
         elif token.startswith(("'", '"')):
             members.append(_ESCAPE.sub(_unescape, token[1:-1]))
         elif bracket == "{" and token.strip():

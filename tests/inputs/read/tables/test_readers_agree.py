@@ -23,7 +23,8 @@ from tracekit.inputs.parse.json import paths as json_paths
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.json.steps import steps_of
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.tables.csv_rows import Header, split_table
+from tracekit.inputs.read.tables.csv_rows import split_table
+from tracekit.inputs.read.tables.header import Header
 from tracekit.trace.parquet import to_table
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")

@@ -19,7 +19,7 @@ from tracekit.history.intervals import READS
 from tracekit.inputs.parse.numbers import add_exactly, parse_integer, parse_number
 from tracekit.inputs.parse.outcomes import has_meaning, with_meaning
 from tracekit.inputs.parse.times.columns import Times, parse_times
-from tracekit.inputs.parse.values import Values, with_strings
+from tracekit.inputs.parse.values import Values, trim_names, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
@@ -42,9 +42,8 @@ from tracekit.inputs.read.tables.records import NULL
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.marks import TimeIs
-from tracekit.trace.schema import KINDS, Type
+from tracekit.trace.schema import KINDS, NAMES, Type
 from tracekit.trace.trace import OUTCOME_WORD, SAME_LINE, TIME_IS
-from tracekit.vocabulary import NAMES
 from tracekit.vocabulary.paxos import BALLOTS, is_no_ballot, split_ballot
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 from tracekit.vocabulary.smr import OF_TERM, UNNAMED
@@ -400,7 +399,7 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     if column == ENTRY_TERM:
         return _convert("raft.term", values, verb)
     if column in ("process", *NAMES):
-        names = _without_brackets(values)
+        names = _without_brackets(trim_names(values))
         return names.only(~names.among(("",))), "a name"
     if column == "f":
         return values.map(lambda word: word.lower().lstrip(":")), "a function"

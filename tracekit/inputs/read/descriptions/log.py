@@ -15,7 +15,8 @@ from tracekit.english.headers import shorten_line
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.records.finding import Header, read_json_records
+from tracekit.inputs.read.records.finding import read_json_records
+from tracekit.inputs.read.tables.header import Header
 from tracekit.inputs.read.tables.records import SAMPLE, RecordTable, describe_filled
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.building.assemble import file_order

@@ -24,7 +24,7 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.rows.table import without_extensions
 from tracekit.inputs.read.records.finding import (
     Rows,
-    find_header,
+    find_header_in,
     read_arrow_records,
     read_csv_records,
     read_json_records,
@@ -63,7 +63,7 @@ def open_lines(
 
     log = DescribedLog(path.name, rows.numbers, rows.texts, writers, scope)
     names = [*_list_columns(mapping), *COLUMNS]
-    header = find_header(rows.texts, set(_list_columns(mapping)) - _list_marked(mapping))
+    header = find_header_in(rows.texts, set(_list_columns(mapping)) - _list_marked(mapping))
     if header and header.has_any(names):
         scope.keep.append(int(rows.numbers[header.row]))
         log = replace(log, records=read_csv_records(rows, header, names, path.name))

@@ -45,7 +45,7 @@ from tracekit.inputs.read.language.mapping_parser import parse_mapping
 from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.mappings.rows.table import FILE, PAIRS, PATH, read_table, stem
 from tracekit.inputs.read.mappings.shipped import FORMATS
-from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
+from tracekit.inputs.read.tables.header import choose_delimiter, find_header
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.building.assemble import CORE
 from tracekit.trace.columns import matching, numbers_of
@@ -265,7 +265,7 @@ def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
         ]
         if lines:
             objects = sum(line.startswith(("{", "[{")) for line in lines) * 2 > len(lines)
-            kinds.setdefault(("JSON",) if objects else tuple(_header(lines)), []).append(path)
+            kinds.setdefault(("JSON",) if objects else tuple(_column_names(lines)), []).append(path)
     return list(kinds.values())
 
 
@@ -517,13 +517,12 @@ def _layouts(path: Path, lines: Sequence[str]) -> Iterator[tuple[list[str], list
         raise _no_draft(path, shorten(lines[0]))
 
     cells = [line for line in some if not re.search(RULED, line)]
-    for title in range(min(MAX_TITLE_LINES, len(cells) - 1)):
-        if names := _header(cells[title:]):
-            toml = ["[csv]", ""]
-            if len(cells) < len(some):
-                toml = [f"ignore = '{RULED}'    # the table's borders and footer", "", *toml]
-            yield toml, names
-            return
+    if names := _column_names(cells):
+        toml = ["[csv]", ""]
+        if len(cells) < len(some):
+            toml = [f"ignore = '{RULED}'    # the table's borders and footer", "", *toml]
+        yield toml, names
+        return
 
     yield from _aligned_layout(cells)
     yield from _without_header(cells)
@@ -570,18 +569,14 @@ def _aligned_layout(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
 
 def _without_header(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
     """Returns the layout of a table if all lines have the same number of short cells."""
-    for delimiter in DELIMITERS:
-        rows = [[cell.strip() for cell in line.split(delimiter)] for line in lines]
-        alike = len(set(map(len, rows))) == 1 and len(rows[0]) > 3
-        if alike and not any(re.search(" .* |=|: ", cell) for row in rows for cell in row):
-            names = columns_of(rows)
-            return [
-                (
-                    ["[csv]", f"delimiter = {inline(delimiter)}", f"columns = {inline(names)}", ""],
-                    names,
-                )
-            ]
-    return []
+    delimiter = choose_delimiter(lines[0] if lines else "")
+    rows = [[cell.strip() for cell in line.split(delimiter)] for line in lines]
+    alike = len(set(map(len, rows))) == 1 and len(rows[0]) > 3
+    if not alike or any(re.search(" .* |=|: ", cell) for row in rows for cell in row):
+        return []
+    names = columns_of(rows)
+    toml = ["[csv]", f"delimiter = {inline(delimiter)}", f"columns = {inline(names)}", ""]
+    return [(toml, names)]
 
 
 def _parse_layout(written: Sequence[str]) -> Layout:
@@ -589,27 +584,16 @@ def _parse_layout(written: Sequence[str]) -> Layout:
     return parse_mapping("\n".join([*written, *events]), UNSAVED).layout
 
 
-def _header(lines: Sequence[str]) -> list[str]:
-    """Returns the column names if the first line has some and most others have as many cells."""
-    if re.search(r"(?<![\w.-])\d\d", lines[0]):  # It is a number, unlike crc32 or p99_ms.
+def _column_names(lines: Sequence[str]) -> list[str]:
+    """Returns the names in the header, if the lines have one and most others are as wide."""
+    header = find_header(lines)
+    if header is None or header.line == len(lines):
         return []
-    delimiter = max(DELIMITERS, key=lines[0].count)
-    rows = list(csv.reader(lines, delimiter=delimiter, skipinitialspace=True))
-    header = rows[0]
-
-    names = [name.strip() for name in header if name.strip()]
-    if len(names) < 2 or len(set(names)) < len(names):
-        return []
-    if not all(re.fullmatch(rf"[A-Za-z_@#][\w @.()/-]*|{ROW_LABELS}", name) for name in names):
-        return []
-
-    like_cells = {re.sub(r"\d+", "0", name) for name in names if re.search(r" |\d\d", name)}
-    below = {re.sub(r"\d+", "0", cell.strip()) for row in rows if row != header for cell in row}
-    if not like_cells.isdisjoint(below):  # the first line is a row like the others
-        return []
-
-    equally_wide = sum(len(row) == len(header) for row in rows)
-    return names if equally_wide > 0.8 * len(rows) else []
+    names = [name for name in header.names if name]
+    rows = csv.reader(lines[header.row :], delimiter=header.delimiter, skipinitialspace=True)
+    widths = [len(row) for row in rows]
+    is_table = widths.count(len(header.names)) > 0.8 * len(widths)
+    return names if is_table and len(set(names)) == len(names) else []
 
 
 def _json(text: str | bytes) -> Any:

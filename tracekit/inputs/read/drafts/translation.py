@@ -25,7 +25,7 @@ from tracekit.inputs.read.language.verbs import IGNORE, find_verb, short_verbs
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.rows.table import FILE, PATH, read_table
 from tracekit.inputs.read.tables.table import LogTable, Needs
-from tracekit.vocabulary import NAMES
+from tracekit.trace.schema import NAMES
 from tracekit.vocabulary.verbs import Verb
 
 SAMPLE = 200

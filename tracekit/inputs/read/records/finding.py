@@ -5,7 +5,7 @@ title, and the records from an object that merely holds them.
 """
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from pathlib import Path
 from typing import NamedTuple
 
@@ -14,7 +14,6 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin
-from tracekit.base.spelling import letters_of
 from tracekit.inputs.open.text import HEAD, head_of, read_start, read_text
 from tracekit.inputs.parse.json.documents import is_indented, split_documents
 from tracekit.inputs.parse.json.steps import first_names
@@ -22,11 +21,10 @@ from tracekit.inputs.parse.lines import joined_at, split_lines
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.times.looks import COLUMNS
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.language.mapping import Layout
-from tracekit.inputs.read.mappings.rows.csv_table import read_csv
+from tracekit.inputs.read.mappings.rows.csv_table import read_rows
 from tracekit.inputs.read.tables.arrow_table import ArrowTable
-from tracekit.inputs.read.tables.csv_rows import cells_of, has_final_delimiter
-from tracekit.inputs.read.tables.dialect import BROKEN_JSON, DELIMITERS, MAX_TITLE_LINES
+from tracekit.inputs.read.tables.dialect import BROKEN_JSON
+from tracekit.inputs.read.tables.header import Header, find_header
 from tracekit.inputs.read.tables.json_table import JsonTable
 from tracekit.inputs.read.tables.records import RecordTable
 from tracekit.inputs.read.tables.table import Needs
@@ -36,21 +34,6 @@ from tracekit.trace.parquet import MAGIC, open_parquet, read_encoded_table
 STARTS_OBJECT = r'^\s*\{\s*"'
 OBJECT = r'(?P<object>\{\s*".*\})'
 MAX_HEADER = 10_000
-_PLAIN_NAME = re.compile(r"(?:[A-Za-z_@#][A-Za-z_@.()/-]*(?: [A-Za-z_()/-]+){0,3}\d?)?")
-_NOT_IN_HEADER = re.compile(r'[={]|":|\d:\d\d')
-
-
-class Header(NamedTuple):
-    """The row that names the columns of a CSV file."""
-
-    row: int
-    names: list[str]
-    delimiter: str = ","
-
-    def has_any(self, paths: Collection[str]) -> bool:
-        """Whether it has the column that one of the paths starts with, in any spelling."""
-        wanted = set(map(letters_of, first_names(paths))) - {""}
-        return not wanted.isdisjoint(map(letters_of, self.names))
 
 
 class Rows(NamedTuple):
@@ -78,7 +61,7 @@ def open_table(path: Path, names: Collection[str] = (), max_bytes: int = 0) -> T
         return _open_parquet(path, names, max_bytes)
     is_named_csv = not {".csv", ".tsv"}.isdisjoint(map(str.lower, path.suffixes))
     _, first_lines = split_lines(read_start(path, HEAD).text)
-    header = find_header(first_lines, names, is_expected=is_named_csv)
+    header = find_header_in(first_lines, names, is_table=is_named_csv)
     if not header and not matching(first_lines, r'^[\s\[]*\{\s*(?:"|$)').any():
         return None
 
@@ -134,43 +117,12 @@ def split_records(lines: Rows, names: Collection[str], at: str) -> Rows:
     return Rows(np.arange(1, len(texts) + 1), texts, "record")
 
 
-def find_header(
-    texts: pa.Array, names: Collection[str], *, is_expected: bool = False
+def find_header_in(
+    texts: pa.Array, names: Collection[str], *, is_table: bool = False
 ) -> Header | None:
-    """Returns the first row that has one of the names, or else the first that has only plain ones.
-
-    is_expected: whether the file is known to be CSV, so that any words will do as names.
-    """
-    wanted = set(map(letters_of, first_names(names))) - {""}
-    plain = None
-    for header, is_like_next in _list_possible_headers(texts):
-        known = len(wanted.intersection(map(letters_of, header.names)))
-        has_words = is_like_next and not any(re.match(r"[-\d]", name) for name in header.names)
-        if known > 1 or (known and has_words):
-            return header
-        if has_words and (is_expected or all(map(_PLAIN_NAME.fullmatch, header.names))):
-            plain = plain or header
-    return plain
-
-
-def _list_possible_headers(texts: pa.Array) -> Iterator[tuple[Header, bool]]:
-    """Yields the first rows that are as wide as a later one, and whether that follows closely."""
-    lines = [text[:MAX_HEADER] for text in texts[: MAX_TITLE_LINES + 1].to_pylist()]
-    for row, line in enumerate(lines):
-        delimiter = max(DELIMITERS, key=line.count)
-        cells = [cell.strip() for cell in cells_of(line, delimiter)]
-        if sum(map(bool, cells)) < 2 or _NOT_IN_HEADER.search(line):
-            continue
-        below = lines[row + 1 :]
-        widths = [len(cells_of(text, delimiter)) for text in below]
-        if (
-            not below
-            or len(cells) in widths[:3]
-            or has_final_delimiter(below, delimiter, len(cells))
-        ):
-            yield Header(row, cells, delimiter), True
-        elif len(cells) in widths or '"' in below[0]:  # A cell may have line breaks.
-            yield Header(row, cells, delimiter), False
+    """Like `find_header`, for the lines of a log, which may be very long."""
+    lines = (text.as_py()[:MAX_HEADER] for text in texts)
+    return find_header(lines, names, is_table=is_table)
 
 
 def read_csv_records(lines: Rows, header: Header, names: Collection[str], at: str) -> RecordTable:
@@ -179,7 +131,8 @@ def read_csv_records(lines: Rows, header: Header, names: Collection[str], at: st
     data = joined_at(numbers[header.row :], lines.texts[header.row :])
     ledger = Ledger(at, "", data)
     needs = Needs(header.names, COLUMNS, [*header.names, *names])
-    table = read_csv(data, Layout("csv"), needs, ledger)
+    in_file = header._replace(row=int(numbers[header.row]) - 1, line=int(numbers[header.line - 1]))
+    table = read_rows(data, in_file, needs, ledger)
     if not np.diff(table.lines).all():  # Carriage returns alone have split a line.
         is_split = isin(table.lines, table.lines[1:][np.diff(table.lines) == 0])
         ledger.add_many(table.lines[is_split].tolist(), "", str)

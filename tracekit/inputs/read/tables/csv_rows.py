@@ -1,9 +1,8 @@
 """Splits CSV into rows of strings, piece by piece. An empty cell without quotes is null."""
 
-import csv
 import re
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -19,16 +18,16 @@ from tracekit.base.threads import parallel_stream
 from tracekit.inputs.open.pieces import Piece, Text
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP
 from tracekit.inputs.parse.lines import after_last_line, slices
-from tracekit.inputs.parse.numbers import EITHER_MARK, UNIT_NAME, Notation
+from tracekit.inputs.parse.numbers import UNIT_NAME
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import wrong_format
 from tracekit.inputs.read.tables.dialect import (
     CLOSES_QUOTE,
     EMPTY_ROW,
     INSIDE_QUOTES,
-    MAX_TITLE_LINES,
     is_prose,
 )
+from tracekit.inputs.read.tables.header import Header
 from tracekit.kernels.engine import kernels
 from tracekit.trace.building.assemble import other_header
 from tracekit.trace.columns import matching, numbers_of
@@ -39,51 +38,6 @@ SAMPLE = 200
 """This many columns and rows show which column has few values."""
 STAND_IN = "\x1f"
 """Takes the place of a delimiter of several bytes, which Arrow cannot use."""
-
-
-class Header(NamedTuple):
-    """How a table is written.
-
-    Attributes
-    ----------
-    line: the last line above the rows, counting from 1.
-    padded: whether the spaces around cells are removed. Those inside quotes never are.
-    final_delimiter: whether the rows end with a delimiter, although the header does not.
-    """
-
-    line: int
-    delimiter: str
-    names: list[str]
-    padded: bool
-    final_delimiter: bool = False
-
-    @property
-    def notation(self) -> Notation | None:
-        """How numbers are usually written.
-
-        Spreadsheets use semicolons where the comma is the decimal mark.
-        """
-        return EITHER_MARK if self.delimiter == ";" else None
-
-    @property
-    def width(self) -> int:
-        """The number of cells in a row."""
-        return len(self.names) + self.final_delimiter
-
-
-def cells_of(line: str, delimiter: str, *, keep_padding: bool = False) -> list[str]:
-    """Splits one line."""
-    try:
-        return next(csv.reader([line], delimiter=delimiter, skipinitialspace=not keep_padding), [])
-    except csv.Error:
-        return []
-
-
-def has_final_delimiter(lines: Sequence[str], delimiter: str, columns: int) -> bool:
-    """Whether the first rows all have one more cell than the header, and it is empty."""
-    rows = [cells_of(line, delimiter) for line in lines[:MAX_TITLE_LINES]]
-    extra_cells = [row[columns:] for row in rows if len(row) >= columns]
-    return len(extra_cells) > 1 and all(extra == [""] for extra in extra_cells)
 
 
 def between_rows(header: Header) -> Callable[[bytes], int]:

@@ -12,6 +12,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.descriptions.matching.templates import compile_line, fixed_words
+from tracekit.inputs.read.format import empty_file
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
 from tracekit.inputs.read.language.verbs import DIRECTIVES, IGNORE
@@ -58,8 +59,10 @@ def require_matches(lines: Sequence[Line], accounts: Iterable[Account]) -> None:
 def find_unused(lines: Sequence[Line], accounts: Iterable[Account]) -> list[UnusedTemplate]:
     """Returns the templates that match no line of any file.
 
-    Raises TracekitError TK212 for one that seems misspelled, or that says how to read other lines.
+    Raises TracekitError TK212 for one that seems misspelled, or that says how to read other lines,
+    and TK201 if the files have no lines.
     """
+    accounts = list(accounts)
     uses = defaultdict(list)
     unmatched = 0
     for account in accounts:
@@ -70,10 +73,13 @@ def find_unused(lines: Sequence[Line], accounts: Iterable[Account]) -> list[Unus
     used = [line for line in lines if any(use.count for use in uses[str(line)])]
     ignores_rest = any(line.template == EVERY_LINE and line.has(IGNORE) for line in used)
     is_absent = bool(used) and not unmatched and not ignores_rest
+    is_empty = not used and all(account.total == account.ignored for account in accounts)
     unused = []
     for line in lines:
         if line.is_optional or line in used:
             continue
+        if is_empty and accounts:
+            raise empty_file(accounts[0].source)
         fits = _matches if is_absent else _is_meant_for
         missed = [use for use in uses[str(line)] if fits(line, use.example, description)]
         error = _matches_nothing(line, missed or uses[str(line)], description, is_absent)

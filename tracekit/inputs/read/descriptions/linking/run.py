@@ -29,9 +29,8 @@ from tracekit.trace.columns import Column, from_arrow
 from tracekit.trace.join import as_log, first_seqs, has_line_order, without_line_order
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess, in_every_reading
 from tracekit.trace.provenance.marks import UNLINKED
-from tracekit.trace.schema import KINDS, NEMESIS, Kind
+from tracekit.trace.schema import KINDS, NAMES, NEMESIS, Kind
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import NAMES
 lazy from tracekit.inputs.read.descriptions.doubts.strays.names import settle_strays
 
 

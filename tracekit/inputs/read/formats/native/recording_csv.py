@@ -5,7 +5,7 @@ An empty cell without quotes is absent. Vector clocks, lists and transactions ar
 
 from collections.abc import Callable
 from functools import partial
-from itertools import takewhile
+from itertools import islice, takewhile
 from pathlib import Path
 from typing import Any, cast
 
@@ -16,7 +16,6 @@ import pyarrow.compute as pc
 from tracekit.base import exact_json, spreadsheet
 from tracekit.base.arrays import Int64
 from tracekit.base.nesting import parse_json
-from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.pieces import Piece, Text
@@ -25,7 +24,7 @@ from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.json import cells as json_cells
 from tracekit.inputs.parse.json.cells import Cells
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP, narrow
-from tracekit.inputs.parse.lines import first_lines, with_line_feeds
+from tracekit.inputs.parse.lines import text_lines, with_line_feeds
 from tracekit.inputs.parse.numbers import (
     Notation,
     are_rounded_together,
@@ -48,15 +47,12 @@ from tracekit.inputs.read.formats.native.json_values import (
 from tracekit.inputs.read.formats.native.log_metadata import Metadata, NativeLog
 from tracekit.inputs.read.tables.cells import plain_integers
 from tracekit.inputs.read.tables.csv_rows import (
-    Header,
     OddLines,
     account_for,
     between_rows,
-    cells_of,
-    has_final_delimiter,
     split_rows,
 )
-from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
+from tracekit.inputs.read.tables.header import SAMPLE, Header, cells_of, find_header
 from tracekit.trace.building.assemble import assemble, validate_columns
 from tracekit.trace.building.cell_types import with_printed_ids
 from tracekit.trace.building.printed import parse_plain_clocks, parse_printed
@@ -102,7 +98,7 @@ Bad = Callable[[int, Any], object]
 def can_read(path: Path, head: bytes) -> bool:
     """Whether a header has the required columns, and the first row, if any, has a known kind."""
     head = with_line_feeds(head)
-    header = find_header(head)
+    header = find_own_header(head)
     if header is None:
         return False
     rest = head.decode("utf-8", "replace").split("\n", header.line + 1)[header.line :]
@@ -111,34 +107,18 @@ def can_read(path: Path, head: bytes) -> bool:
     return len(rest) < 2 or len(cells) <= place or cells[place].strip().lower() in ("", "-", *KINDS)
 
 
-def find_header(data: bytes, limit: int = MAX_HEADER) -> Header | None:
-    """Returns the first row that has the required columns.
-
-    It may be below a title. limit: the bytes to look at.
-    """
-    lines = first_lines(data[:limit], 2 * MAX_TITLE_LINES)
-    texts = [line.decode("utf-8", "replace").removeprefix("\ufeff") for line in lines]
-    for number, text in enumerate(texts[:MAX_TITLE_LINES], 1):
-        for delimiter in DELIMITERS if "process" in text.lower() else ():
-            cells = cells_of(text, delimiter)
-            if not set(REQUIRED) <= set(map(letters_of, cells)):
-                continue
-            names = schema_spelling(
-                [cell.strip() for cell in cells], [*FIELD, *domain_fields(), *OWN_COLUMNS]
-            )
-            if CSV_ESCAPED in names:
-                names = spreadsheet.unescape(pa.array(names)).to_pylist()
-            if set(REQUIRED) <= set(names):
-                rows = texts[number:]
-                padded = _is_padded(text, rows, delimiter, names)
-                return Header(
-                    number,
-                    delimiter,
-                    names,
-                    padded,
-                    has_final_delimiter(rows, delimiter, len(names)),
-                )
-    return None
+def find_own_header(data: bytes) -> Header | None:
+    """Returns the header if it has the required columns."""
+    header = find_header(text_lines(data), REQUIRED, is_table=True)
+    if header is None:
+        return None
+    names = schema_spelling(header.names, [*FIELD, *domain_fields(), *OWN_COLUMNS])
+    if CSV_ESCAPED in names:
+        names = spreadsheet.unescape(pa.array(names)).to_pylist()
+    if not set(REQUIRED) <= set(names):
+        return None
+    text, *rows = islice(text_lines(data), header.row, header.row + SAMPLE)
+    return header._replace(names=names, padded=_is_padded(text, rows, header.delimiter, names))
 
 
 def _is_padded(header: str, rows: list[str], delimiter: str, names: list[str]) -> bool:
@@ -222,7 +202,7 @@ def _open(path: Path) -> tuple[Header, Text]:
     Raises TracekitError TK201 if there is no header, or it repeats a name.
     """
     head = read_start(path, MAX_HEADER, finish_line=True).text
-    header = find_header(with_line_feeds(head), len(head))
+    header = find_own_header(with_line_feeds(head))
     if header is None:
         raise wrong_format(path, NAME, first_line(head), f"a table such as\n{EXAMPLE}")
     validate_columns(_column_names(header), f"{path}, line {header.line}", "TK201")

@@ -22,7 +22,7 @@ from tracekit.inputs.parse.numbers import (
     without_separators,
 )
 from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, resolution, zones_of
-from tracekit.inputs.parse.values import Values, are_int64, label, with_strings
+from tracekit.inputs.parse.values import Values, are_int64, label, trim_names, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally
 from tracekit.inputs.read.chunk_scope import ChunkScope
@@ -49,8 +49,8 @@ from tracekit.trace.building.printed import (
 )
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import is_list, matching, numbers_of
-from tracekit.trace.schema import FIELD, KINDS, NUMERIC, Type
-from tracekit.vocabulary import NAMES, domain_fields
+from tracekit.trace.schema import FIELD, KINDS, NAMES, NUMERIC, Type
+from tracekit.vocabulary import domain_fields
 from tracekit.vocabulary.paxos import BALLOTS
 
 TIMES = ("time_ns", "true_time_ns")
@@ -234,6 +234,8 @@ class ColumnReader:
         if target in TIME_TARGETS or source.unit not in ("", "ns"):
             return self.convert_times(source, values)
         is_name = target in ("process", *NAMES) and values.is_text
+        if is_name:
+            values = trim_names(values)
         if is_name and matching(values.distinct, r"^-?\d+\.0$").all():  # pandas' ids with gaps
             values = with_strings(values, pc.utf8_slice_codeunits(values.distinct, 0, -2))
         wanted = type_of(target)

@@ -1,6 +1,5 @@
-"""Finds a CSV file's header and delimiter from a mapping's column names, and reads its table."""
+"""Reads a CSV file as a table with the columns that a mapping names."""
 
-import csv
 from collections import Counter
 from collections.abc import Sequence
 
@@ -10,20 +9,22 @@ import pyarrow.compute as pc
 
 from tracekit.base.spelling import letters_of
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.json.steps import first_names
-from tracekit.inputs.parse.lines import all_lines
+from tracekit.inputs.parse.lines import all_lines, text_lines
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.tables.cells import build_columns, column_of
-from tracekit.inputs.read.tables.csv_rows import Header, cells_of, has_final_delimiter, split_table
-from tracekit.inputs.read.tables.dialect import DELIMITERS, EMPTY_ROW, MAX_TITLE_LINES
+from tracekit.inputs.read.tables.csv_rows import split_table
+from tracekit.inputs.read.tables.header import (
+    Header,
+    cells_of,
+    choose_delimiter,
+    find_header,
+    read_header,
+    take_sample,
+)
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.building.assemble import validate_columns
-from tracekit.trace.columns import matching
-
-FIRST_LINES = 1000
-"""The header and the first rows are usually among this many lines."""
 
 
 def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
@@ -31,17 +32,38 @@ def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Log
 
     Raises TracekitError TK104 or TK201 if its header is bad.
     """
-    texts = all_lines(data).view(pa.large_string())
-    filled = np.flatnonzero(~matching(texts[:FIRST_LINES], EMPTY_ROW))
-    if len(filled) < 2 * MAX_TITLE_LINES:
-        filled = np.flatnonzero(~matching(texts, EMPTY_ROW))
-    if not len(filled):
-        return LogTable(filled, texts[:0], {})
+    header = header_of(data, layout, needs.paths)
+    if header is None:
+        return LogTable(np.empty(0, np.int64), pa.array([], pa.large_string()), {})
+    at = f"{rejects.source}, line {header.row + 1}"
+    if not header.names:
+        hint = "look for a quotation mark that is not closed"
+        raise TracekitError("TK201", "cannot read the table's header", at=at, help=hint)
+    if not layout.columns:
+        header = header._replace(names=_respell(header.names, needs.paths))
+    return read_rows(data, header, needs, rejects)
 
-    filled = filled[:FIRST_LINES]
-    header = _read_header(
-        texts.take(filled).to_pylist(), (filled + 1).tolist(), layout, needs.paths, rejects
-    )
+
+def header_of(data: bytes, layout: Layout, paths: Sequence[str] = ()) -> Header | None:
+    """Returns the header that a mapping finds or declares, or None if the table is empty."""
+    sample = take_sample(text_lines(data))
+    if not sample:
+        return None
+    delimiter = layout.delimiter or choose_delimiter(sample[0][1])
+    if layout.columns:
+        has_commas = any(len(cells_of(text, ",")) == len(layout.columns) for _, text in sample)
+        if has_commas and not layout.delimiter:  # A cell may be full of semicolons.
+            delimiter = ","
+        return Header(0, delimiter, list(layout.columns), row=sample[0][0])
+    header = find_header(text_lines(data), paths, is_table=True, delimiter=layout.delimiter or "")
+    return header or read_header(sample, delimiter)
+
+
+def read_rows(data: bytes, header: Header, needs: Needs, rejects: Rejects) -> LogTable:
+    """Reads the rows below a header. Raises TracekitError TK104 if it repeats a name."""
+    names = [name for name in header.names if (name if header.line else name in needs.paths)]
+    validate_columns(names, f"{rejects.source}, line {header.row + 1}")
+    rejects.use(list(range(header.row + 1, header.line)))
     rows, lines = split_table(data, header, rejects)
     cells = dict(zip(header.names, rows.columns, strict=True))
 
@@ -50,80 +72,15 @@ def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Log
             cells[name], is_bulk=name in needs.bulk, keeps_spaces=name in needs.verbatim
         )
 
+    texts = all_lines(data).view(pa.large_string())
     first_lines = pc.ascii_rtrim(texts.take(lines - 1), "\n")
     table = LogTable(lines, first_lines, build_columns(build, cells, len(lines)), needs)
     table.notation = header.notation
     return table
 
 
-def _read_header(
-    texts: list[str], lines: list[int], layout: Layout, paths: Sequence[str], rejects: Rejects
-) -> Header:
-    """Returns the header, given the first lines that are not empty. It may span several."""
-    start = 0 if layout.columns else _find_header(texts, layout, paths)
-    delimiter = _find_delimiter(texts[start : start + MAX_TITLE_LINES], layout, paths)
-    at = f"{rejects.source}, line {lines[start]}"
-    if layout.columns:
-        validate_columns([name for name in layout.columns if name in paths], at)
-        return Header(0, delimiter, list(layout.columns), padded=True)
-
-    reader = csv.reader(
-        (text.replace("\r", " ") for text in texts[start:]),
-        delimiter=delimiter,
-        skipinitialspace=True,
-    )
-    try:
-        names = _column_names(next(reader), paths)
-    except csv.Error as error:
-        hint = "look for a quotation mark that is not closed"
-        raise TracekitError(
-            "TK201", "cannot read the table's header", at=at, found=str(error), help=hint
-        ) from None
-
-    validate_columns([name for name in names if name], at)
-    end = start + reader.line_num
-    rejects.use(lines[start:end])
-    return Header(
-        lines[end - 1],
-        delimiter,
-        names,
-        True,
-        has_final_delimiter(texts[end:], delimiter, len(names)),
-    )
-
-
-def _find_header(texts: list[str], layout: Layout, paths: Sequence[str]) -> int:
-    """Returns the index of the header line, which may be below a title."""
-    wanted = {letters_of(path) for path in paths}
-    for place, line in enumerate(texts[:MAX_TITLE_LINES]):
-        cells = line.split(_find_delimiter([line], layout, paths))
-        if len(wanted & {letters_of(cell) for cell in cells}) * 2 > len(wanted):
-            return place
-    return 0
-
-
-def _find_delimiter(lines: Sequence[str], layout: Layout, paths: Sequence[str]) -> str:
-    """Returns the mapping's delimiter, or else the one that is most frequent in the first line.
-
-    Commas take precedence if they give the columns that the mapping names: a cell may be full of
-    semicolons.
-    """
-    frequent = layout.delimiter or max(DELIMITERS, key=lines[0].count)
-    if layout.delimiter or frequent == ",":
-        return frequent
-    wanted = set(map(letters_of, first_names(paths))) - {""}
-
-    def fit(delimiter: str) -> int:
-        if layout.columns:
-            return sum(len(cells_of(line, delimiter)) == len(layout.columns) for line in lines)
-        return len(wanted & set(map(letters_of, cells_of(lines[0], delimiter))))
-
-    return "," if fit(",") >= max(fit(frequent), 1) else frequent
-
-
-def _column_names(cells: list[str], paths: Sequence[str]) -> list[str]:
+def _respell(names: list[str], paths: Sequence[str]) -> list[str]:
     """Returns the column names, in the mapping's spelling where that is unambiguous."""
-    names = [cell.strip() for cell in cells]
     folded = [letters_of(name) for name in names]
     spelled = {letters_of(path): path for path in paths if path not in names}
     uses = Counter(folded)

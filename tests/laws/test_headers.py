@@ -1,0 +1,118 @@
+"""Every way of reading a table finds the same header, delimiter and names."""
+
+import csv
+import io
+
+import pandas as pd
+import pytest
+
+import tracekit
+from tests.analysis.parts.forcing import analyze, force_parts
+from tests.inputs.support import events, run, save
+from tests.laws.containers import as_csv, as_json_lines, as_parquet
+
+pytestmark = pytest.mark.usefixtures("in_own_folder")
+
+OWN_NAMES = ["process", "kind", "f", "key", "time_ns", "value"]
+NAMES = ["client", "type", "op", "key", "time_ns", "value"]
+MAPPING = """[csv]
+[event]
+process = "client"
+kind = "type"
+f = "op"
+key = "key"
+time_ns = "time_ns"
+value = "value"
+"""
+LINES = """[lines]
+"*" = "process={client} key={key} time_ns={time_ns}"
+"type=invoke" = "call f={op} value={value}"
+"type=ok" = "ok value={value}"
+"""
+WAYS = {
+    "own": (OWN_NAMES, []),
+    "mapped": (NAMES, ["--from", "mapping.toml"]),
+    "described": (NAMES, ["--from", "lines.toml"]),
+    "guessed": (NAMES, ["--accept"]),
+}
+TITLES = {
+    "no title": "",
+    "a title": "Calls; by client, by key\n\n",
+    "a padded title": "Calls{0}{0}{0}{0}{0}{0}\n{0}{0}{0}{0}{0}{0}\n",
+    "settings": "Host{0}alpha\nUser{0}bob\n",
+    "a hint": "sep={0}\n",
+}
+
+
+def table(names, delimiter, *, stale):
+    text = io.StringIO()
+    writer = csv.writer(text, delimiter=delimiter)
+    writer.writerow([*names, "note"])
+    writer.writerows([*event.values(), "a; b; c; d; e; f; g; h"] for event in events(stale=stale))
+    return text.getvalue()
+
+
+@pytest.mark.sweep(quick=4, slow=24)
+@pytest.mark.parametrize("title", TITLES)
+@pytest.mark.parametrize("delimiter", ",;\t|")
+@pytest.mark.parametrize("way", WAYS)
+def test_a_title_and_a_delimiter_change_no_verdict(way, delimiter, title):
+    names, options = WAYS[way]
+    for stale in (False, True):
+        text = TITLES[title].format(delimiter) + table(names, delimiter, stale=stale)
+        save({"mapping.toml": MAPPING, "lines.toml": LINES, f"{stale}.csv": text})
+        code, output = run(" ".join(["analyze", f"{stale}.csv", *options]))
+        assert code == stale, output
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("way", ["own", "mapped"])
+def test_parts_are_cut_by_the_delimiter_of_the_header(way, monkeypatch, capsys):
+    names, options = WAYS[way]
+    text = "," * 99 + " a title\n" + table(names, ";", stale=True).replace(" d;", "\n")
+    save({"mapping.toml": MAPPING, "a.csv": text})
+    force_parts(monkeypatch, 80, 40)
+    assert analyze(capsys, "a.csv", *options)[0] == 1
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize("container", [as_csv, as_json_lines, as_parquet])
+@pytest.mark.parametrize("way", WAYS)
+def test_spaces_around_a_name_do_not_count(way, container):
+    names, options = WAYS[way]
+    records = [dict(zip(names, event.values(), strict=True)) for event in events(stale=True)]
+    records[2][names[0]] = "a "
+    records[4][names[0]] = "\xa0b"
+    save({"mapping.toml": MAPPING, "lines.toml": LINES})
+    if container is not as_csv:
+        save({"mapping.toml": MAPPING.removeprefix("[csv]")})
+    code, output = run(" ".join(["analyze", container(records, "a"), *options]))
+    assert code == 1, output
+    assert "2 processes" in output
+
+
+def test_a_vote_with_a_space_is_the_same_vote():
+    rows = "".join(f"n1,internal,raft.state,1,{vote}\n" for vote in ("n1", "n1 "))
+    save({"a.csv": f"process,kind,name,raft.term,raft.vote\n{rows}"})
+    assert tracekit.read_trace("a.csv").get("raft.vote").texts.to_pylist() == ["n1"]
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("contents", [b"", b"\xef\xbb\xbf\r\n"])
+@pytest.mark.parametrize("options", ["", "--from lines.toml"])
+def test_an_empty_file_is_called_empty(options, contents):
+    save({"lines.toml": LINES, "a.csv": contents})
+    code, output = run(f"analyze a.csv {options}")
+    assert code == 2
+    assert "the file is empty at: a.csv" in output
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("container", [as_csv, as_json_lines, as_parquet])
+def test_a_table_without_metadata_still_has_a_clock_for_each_source(container):
+    records = [event | {"source": f"{event['process']}.log"} for event in events(stale=True)]
+    for record in records:
+        record["time_ns"] += pd.Timestamp("2026-03-05").value
+    path = container(records, "a")
+    assert tracekit.analyze(path).exit_code == 3
+    assert tracekit.analyze(path, skew=0).exit_code == 1
