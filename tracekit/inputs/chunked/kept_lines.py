@@ -21,9 +21,8 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.chunked.choose_adapter import choose_from_start, mapping_of
 from tracekit.inputs.chunked.reader import SAMPLE, bytes_in_chunks
 from tracekit.inputs.find.rotation import JoinedPath
-from tracekit.inputs.open.escape_codes import remove_escapes
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
-from tracekit.inputs.open.text import valid_utf8
+from tracekit.inputs.open.text import clean_lines
 from tracekit.inputs.open.undecoded import UNDECODED, may_be_undecoded
 from tracekit.inputs.open.wrappers.losses import LOSS
 from tracekit.inputs.parse.lines import after_last_line, all_lines, split_lines
@@ -126,7 +125,7 @@ class KeptLines:
         return mapping_of(restore_choice(self.sieve)) if self.sieve else None
 
     def _sift(self, raw: bytes, mapping: MappingFile) -> None:
-        clean = remove_escapes(valid_utf8(raw))
+        clean = clean_lines(raw)
         filled, texts = split_lines(clean)
         is_kept = _may_matter(texts, mapping)
         if may_be_undecoded(clean):

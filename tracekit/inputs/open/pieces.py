@@ -21,9 +21,15 @@ from tracekit.base.memory import release_freed
 from tracekit.base.threads import processors
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.compression import limit_in_memory
-from tracekit.inputs.open.escape_codes import are_data, remove_escapes
+from tracekit.inputs.open.escape_codes import are_data
 from tracekit.inputs.open.files import open_binary, read_block, size_of
-from tracekit.inputs.open.text import MAX_FIRST_LINE, limit_lines, open_stream, valid_utf8
+from tracekit.inputs.open.text import (
+    MAX_FIRST_LINE,
+    clean_lines,
+    limit_lines,
+    open_stream,
+    valid_utf8,
+)
 from tracekit.inputs.parse.lines import after_last_line, offsets_of, slices
 
 PIECE = 1 << 22
@@ -154,7 +160,7 @@ class Text:
 
     def _piece(self, number: int, line: int, raw: bytes) -> Piece:
         self._keeps_escapes |= number == 0 and are_data(raw)
-        data = valid_utf8(raw) if self._keeps_escapes else remove_escapes(valid_utf8(raw))
+        data = valid_utf8(raw) if self._keeps_escapes else clean_lines(raw)
         return Piece(number, line, data, offsets_of(b"\n", data))
 
     def keep(self, piece: Piece) -> None:

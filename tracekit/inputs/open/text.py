@@ -83,6 +83,11 @@ def clean_text(data: bytes, encoding: str = "", *, keep_escapes: bool = False) -
     return text if keep_escapes or are_data(text) else remove_escapes(text)
 
 
+def clean_lines(lines: bytes) -> bytes:
+    """Returns some lines of `open_stream` as clean text."""
+    return remove_escapes(valid_utf8(lines))
+
+
 def read_text(path: Path, encoding: str = "", *, keep_escapes: bool = False) -> bytes:
     """Returns a whole file as clean text.
 
@@ -158,7 +163,7 @@ def head_of(path: Path) -> bytes:
 
 
 def open_stream(path: Path) -> IO[bytes]:
-    """Opens a text so that it can be split into lines, which then go through `valid_utf8`.
+    """Opens a text so that it can be split into lines, which then go through `clean_lines`.
 
     It has no byte order mark. A wide encoding, which is rare, is converted all at once.
     """
