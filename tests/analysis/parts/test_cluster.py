@@ -10,6 +10,7 @@ import dask
 import pyarrow.fs
 import pyarrow.parquet as pq
 import pytest
+from botocore.response import StreamingBody
 from distributed import Client, LocalCluster
 
 from benchmarks.recordings import record
@@ -17,7 +18,6 @@ from tests.analysis.parts.forcing import analyze, findings, force_parts
 from tests.support.s3_server import free_port, serve_s3
 from tracekit.analysis.parts import cluster as engine
 from tracekit.errors import TracekitError
-from tracekit.trace.files import storage
 from tracekit.version import TOOL
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_own_folder")]
@@ -257,24 +257,15 @@ def test_a_missing_object_is_an_error(s3, capsys):
 @pytest.mark.parametrize("in_parts", [False, True])
 @pytest.mark.parametrize("failing", [1, 9, 20, 27])
 def test_a_failed_download_is_an_error(failing, in_parts, s3, monkeypatch, capsys):
-    init = storage._Download.__init__
+    read = StreamingBody.read
     downloads = []
 
-    class Breaking:
-        def __init__(self, file):
-            self.size = file.size
-            self.close = file.close
-            self.file = file
+    def read_until_failure(body):
+        downloads.append(body)
+        data = read(body)
+        return data[: len(data) // 2] if len(downloads) >= failing else data
 
-        def read_at(self, size, position):
-            downloads.append(size)
-            return self.file.read_at(size, position)[
-                : size // 2 if len(downloads) >= failing else size
-            ]
-
-    monkeypatch.setattr(
-        storage._Download, "__init__", lambda self, file, at: init(self, Breaking(file), at)
-    )
+    monkeypatch.setattr(StreamingBody, "read", read_until_failure)
     if in_parts:
         force_parts(monkeypatch, 15_000)
     code, _, errors = analyze(capsys, "s3://bucket/run")

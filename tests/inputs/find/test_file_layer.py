@@ -5,7 +5,6 @@ import gzip
 import io
 import os
 import pickle
-import sys
 from itertools import count
 from pathlib import Path
 
@@ -27,7 +26,7 @@ from tracekit.inputs.find.paths import existing, expand_glob, find_files
 from tracekit.inputs.open import compression
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.text import HEAD, head_of, open_stream
-from tracekit.trace.files import s3
+from tracekit.trace.files import storage
 from tracekit.trace.files.storage import as_path
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -294,13 +293,17 @@ class TestObjectStorage:
             == FRESH + STALE
         )
 
-    def test_without_botocore_such_keys_are_not_skipped(self, bucket, monkeypatch):
+    def test_a_doubled_slash_hides_no_key(self, bucket):
         bucket.store({"x//a.log": FRESH + STALE, "x/a.log": FRESH})
-        s3.connect_verbatim.cache_clear()
-        monkeypatch.setitem(sys.modules, "botocore.session", None)
         for name in ("x", "x/*.log", "x//a.log"):
-            code, output = run(f"analyze {bucket.root}/{name}")
-            assert code == 2 and "pip install botocore" in output
+            assert run(f"analyze {bucket.root}/{name}")[0] == 1
+
+    def test_a_public_object_needs_no_credentials(self, bucket, monkeypatch):
+        key = f"{bucket.prefix}/a.log"
+        bucket.client.put_object(Bucket="bucket", Key=key, Body=FRESH, ACL="public-read")
+        monkeypatch.setattr("botocore.session.Session.get_credentials", lambda self: None)
+        monkeypatch.setattr(storage, "_connect", storage._connect.__wrapped__)  # without its cache
+        assert read_binary(as_path(f"s3://bucket/{key}")) == FRESH
 
     def test_archives_and_parquet(self, bucket):
         folder = "x//"
@@ -327,8 +330,9 @@ class TestObjectStorage:
         )
         monkeypatch.setenv("AWS_CONFIG_FILE", str(Path("config").absolute()))
         monkeypatch.delenv("AWS_ENDPOINT_URL_S3")
-        assert s3.find_server().endpoint == endpoint  # The environment comes first.
+        assert storage._client().meta.endpoint_url == endpoint  # The environment comes first.
         monkeypatch.delenv("AWS_ENDPOINT_URL")
         monkeypatch.setenv("AWS_PROFILE", "ci")
-        assert s3.find_server().endpoint == endpoint  # This must hold before any request is sent.
+        # This must hold before any request is sent.
+        assert storage._client().meta.endpoint_url == endpoint
         assert bucket.find("*") == ["a.log"]

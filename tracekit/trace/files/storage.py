@@ -1,31 +1,40 @@
 """Object storage, such as ``s3://bucket/run``.
 
 Readers get its objects as paths, so each of them can read there.
+
+botocore finds the AWS settings and reads the objects. Arrow's file system, which only holds scratch
+files, rejects or rewrites keys with ``//`` or ``/./``, so it cannot read every log.
 """
 
 import io
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cache, cached_property
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Literal, Self
 
-lazy from pyarrow.fs import FileSelector
+lazy from botocore import UNSIGNED
+lazy from botocore.config import Config
+lazy from botocore.exceptions import BotoCoreError, ClientError
+lazy from botocore.session import Session
+lazy from pyarrow.fs import LocalFileSystem, S3FileSystem
 
 from tracekit.base.globs import find_matches
 from tracekit.errors import TracekitError
-lazy from tracekit.trace.files import s3
 
 S3 = "s3://"
 SCHEMES = (S3, "s3a://", "s3n://")
 """Hadoop and Spark have their own names for the same storage."""
 NAMELESS = ("", ".", "..")
-"""In a key, these are segments like any other, but `Path` and Arrow would drop or reject them."""
+"""In a key, these are segments like any other, but `Path` would drop or resolve them."""
 VERBATIM = "\uffff"
 """Precedes such a segment among the parts of a path. It is not a valid character, and is never
 shown."""
 BUFFER = 1 << 18
 """The least that one request downloads."""
+CONNECT_S = 10
+REQUEST_S = 60
 SETTINGS = (
     "check the address, and the settings AWS_ACCESS_KEY_ID, AWS_PROFILE, "
     "AWS_REGION and AWS_ENDPOINT_URL"
@@ -58,9 +67,11 @@ def as_path(name: str | os.PathLike[str]) -> Path:
 
 
 def _join_verbatim(segments: list[str]) -> RemotePath:
-    return RemotePath(
-        S3, *(VERBATIM + segment if segment in NAMELESS else segment for segment in segments)
-    )
+    return RemotePath(S3, *map(_mark, segments))
+
+
+def _mark(segment: str) -> str:
+    return VERBATIM + segment if segment in NAMELESS else segment
 
 
 def _is_verbatim(segments: list[str]) -> bool:
@@ -84,21 +95,59 @@ def file_system(location: str) -> tuple[Any, str]:
 
     Raises TracekitError TK115 if the storage cannot be reached.
     """
-    import pyarrow.fs
-
     if not is_remote(location):
-        return pyarrow.fs.LocalFileSystem(), location
-    return RemotePath(S3, location.partition("://")[2].strip("/")).connect()
+        return LocalFileSystem(), location
+    path = location.partition("://")[2].strip("/")
+    with _reaching(location):
+        return _connect_arrow(_client(), path.partition("/")[0]), path
+
+
+@cache
+def _connect_arrow(client: Any, bucket: str) -> Any:
+    """Returns Arrow's file system for a bucket. Unlike the client, it needs the bucket's region."""
+    server = _client(client.head_bucket(Bucket=bucket).get("BucketRegion")).meta
+    return S3FileSystem(
+        endpoint_override=server.endpoint_url,
+        region=server.region_name,
+        connect_timeout=CONNECT_S,
+        request_timeout=REQUEST_S,
+    )
+
+
+def _client(region: str | None = None) -> Any:
+    """Returns a client with the current settings. A program may change them between analyses."""
+    variables = frozenset((name, os.environ[name]) for name in os.environ if name[:4] == "AWS_")
+    return _connect(region or os.environ.get("AWS_REGION") or None, variables)
+
+
+@cache
+def _connect(region: str | None, variables: frozenset[tuple[str, str]]) -> Any:
+    session = Session()
+    config = Config(
+        connect_timeout=CONNECT_S,
+        read_timeout=REQUEST_S,
+        signature_version=None if session.get_credentials() else UNSIGNED,  # for public buckets
+    )
+    return session.create_client("s3", region, config=config)
 
 
 @contextmanager
 def _reaching(location: str) -> Iterator[None]:
     try:
         yield
-    except (OSError, ValueError) as error:
+    except (OSError, ValueError, BotoCoreError, ClientError) as error:
         raise TracekitError(
             "TK115", "cannot read from object storage", at=location, found=str(error), help=SETTINGS
         ) from None
+
+
+@contextmanager
+def _ignoring_absence() -> Iterator[None]:
+    try:
+        yield
+    except ClientError as error:
+        if error.response["ResponseMetadata"]["HTTPStatusCode"] != 404:
+            raise
 
 
 class VirtualPath(Path):
@@ -119,29 +168,24 @@ class VirtualPath(Path):
 class RemotePath(VirtualPath):
     """An object, or a prefix that acts as a folder. Every method may raise TracekitError TK115."""
 
-    _listed: Any = None
+    @cached_property
+    def _kind(self) -> Literal["object", "folder"] | None:
+        with _reaching(str(self)), _ignoring_absence():
+            if len(self.parts) > 2 and _client().head_object(**self._as_object()):
+                return "object"
+        with _reaching(str(self)), _ignoring_absence():
+            page = _client().list_objects_v2(**self._as_folder(), MaxKeys=1)
+            if len(self.parts) == 2 or "Contents" in page or "CommonPrefixes" in page:
+                return "folder"
+        return None
 
-    def connect(self) -> tuple[Any, str]:
-        """Returns a file system that can read this path, and the path within it."""
-        key = str(self).removeprefix(S3)
-        with _reaching(str(self)):
-            server = s3.find_server()
-            if not any(part.startswith(VERBATIM) for part in self.parts):
-                return s3.connect(key.partition("/")[0], server), key
-            try:
-                return s3.connect_verbatim(server), key
-            except ImportError:
-                summary = "reading keys that contain // or /./ requires botocore"
-                raise TracekitError(
-                    "TK115", summary, at=str(self), help="pip install botocore"
-                ) from None
+    def _as_object(self) -> dict[str, str]:
+        bucket, _, key = str(self).removeprefix(S3).partition("/")
+        return {"Bucket": bucket, "Key": key}
 
-    def _info(self) -> Any:
-        if self._listed is None:
-            files, key = self.connect()
-            with _reaching(str(self)):
-                self._listed = files.get_file_info(key)
-        return self._listed
+    def _as_folder(self) -> dict[str, str]:
+        bucket, _, prefix = f"{self}/".removeprefix(S3).partition("/")
+        return {"Bucket": bucket, "Prefix": prefix, "Delimiter": "/"}
 
     def absolute(self) -> Self:
         """Returns the address, which is the same everywhere."""
@@ -153,11 +197,11 @@ class RemotePath(VirtualPath):
 
     def is_file(self, **options: Any) -> bool:
         """Whether there is an object with this name."""
-        return len(self.parts) > 2 and bool(self._info().is_file)
+        return len(self.parts) > 2 and self._kind == "object"
 
     def is_dir(self, **options: Any) -> bool:
         """Whether objects have this prefix."""
-        return len(self.parts) > 1 and bool(self._info().type.name == "Directory")
+        return len(self.parts) > 1 and self._kind == "folder"
 
     def is_symlink(self) -> bool:
         """Whether this is a link, which no object is."""
@@ -173,22 +217,27 @@ class RemotePath(VirtualPath):
 
     def list_entries(self) -> list[Self]:
         """Returns the objects and prefixes that have one more segment, which may be nameless."""
-        files, key = self.connect()
-        with _reaching(str(self)):
-            entries = files.get_file_info(FileSelector(key))
+        folder = self._as_folder()
         paths = []
-        for entry in entries:
-            name = entry.path.removeprefix(key).strip("/")
-            path = self / (VERBATIM + name if name in NAMELESS else name)
-            path._listed = entry
-            paths.append(path)
+        with _reaching(str(self)):
+            for page in _client().get_paginator("list_objects_v2").paginate(**folder):
+                for entry in page.get("Contents", ()):
+                    name = entry["Key"].removeprefix(folder["Prefix"])
+                    if name:  # An object without a name only marks the folder.
+                        paths.append(self._make_entry(name, "object"))
+                for entry in page.get("CommonPrefixes", ()):
+                    name = entry["Prefix"].removeprefix(folder["Prefix"]).removesuffix("/")
+                    paths.append(self._make_entry(name, "folder"))
         return paths
+
+    def _make_entry(self, name: str, kind: Literal["object", "folder"]) -> Self:
+        path = self / _mark(name)
+        path._kind = kind
+        return path
 
     def open(self, mode: str = "r", *args: Any, **options: Any) -> Any:
         """Opens an object for reading. Only what is read is downloaded."""
-        with _reaching(str(self)):
-            files, key = self.connect()
-            stream = io.BufferedReader(_Download(files.open_input_file(key), str(self)), BUFFER)
+        stream = io.BufferedReader(_Download(self._as_object(), str(self)), BUFFER)
         return stream if "b" in mode else io.TextIOWrapper(stream, "utf-8")
 
 
@@ -238,18 +287,16 @@ class RangeReader(io.RawIOBase):
 class _Download(RangeReader):
     """Tells a failed download from a damaged file."""
 
-    def __init__(self, file: Any, location: str) -> None:
-        self.file = file
+    def __init__(self, address: dict[str, str], location: str) -> None:
+        self.address = address
         self.location = location
-        self.size = file.size()
+        with _reaching(location):
+            self.size = _client().head_object(**address)["ContentLength"]
 
     def read_range(self, position: int, size: int) -> bytes:
+        wanted = f"bytes={position}-{position + size - 1}"
         with _reaching(self.location):
-            data: bytes = self.file.read_at(size, position)
+            data: bytes = _client().get_object(**self.address, Range=wanted)["Body"].read()
             if len(data) < size:
                 raise OSError("the download ended early")
         return data
-
-    def close(self) -> None:
-        self.file.close()
-        super().close()
