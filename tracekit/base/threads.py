@@ -1,4 +1,8 @@
-"""Threads for work that releases the GIL, as Arrow and compiled kernels do."""
+"""Threads for work that releases the GIL, as Arrow and compiled kernels do.
+
+`ThreadPoolExecutor` does not fit a process with a memory limit. Where there is barely room for a
+thread, it raises an error or hangs, while a `Task` runs in the caller's thread.
+"""
 
 import mmap
 import os

@@ -5,13 +5,16 @@ Threads would wait for the GIL.
 Workers only ever save time. If one does not deliver a result, because the task raised, the result
 cannot be pickled or the worker died, this process runs the task itself. So results and errors are
 those of a plain loop.
+
+Each worker has its own connection, so either end sees the other die. The workers of
+`ProcessPoolExecutor` share a queue instead: they outlive a command that is killed, and killing them
+while they send 300 kB results kept the command from ever exiting in 4 of 30 tries.
 """
 
 import gc
 import io
 import os
 import pickle
-import select
 import signal
 import sys
 import time
@@ -19,6 +22,7 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, NoReturn, Self
+lazy from multiprocessing.connection import Connection, Pipe, wait
 
 from tracekit.base.threads import processors, use_one_processor
 
@@ -34,7 +38,6 @@ MAX_AHEAD = 200
 """Workers pause when this many results wait for that of a slow task."""
 MAX_WASTED = 8
 """Workers are stopped once they have failed this many times more than they have succeeded."""
-NUMBER_BYTES = 8
 
 _may_fork = False
 
@@ -156,31 +159,27 @@ class Workers[R]:
                     self._unassigned += 1
 
     def _collect(self) -> None:
-        by_pipe = {worker.results: worker for worker in self._running}
-        poll = select.poll()
-        for pipe in by_pipe:
-            poll.register(pipe, select.POLLIN)
-        for pipe, _ in poll.poll():
-            number, pickled = by_pipe[pipe].receive()
-            self._delivered[number] = pickled
+        ready = wait([worker.connection for worker in self._running])
+        for worker in self._running:
+            if worker.connection in ready:
+                number, pickled = worker.receive()
+                self._delivered[number] = pickled
 
     def _fork(self) -> None:
-        their_orders, orders = os.pipe()
-        results, their_results = os.pipe()
+        ours, theirs = Pipe()
         # A signal must not raise in the copy, which would then carry on with the rest of the
         # command.
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT, signal.SIGTERM])
         try:
             pid = os.fork()
             if pid == 0:
-                self._serve(their_orders, their_results, unused=[orders, results])
-            self._running.append(_Worker(pid, orders, results))
+                self._serve(theirs, [ours, *(other.connection for other in self._running)])
+            self._running.append(_Worker(pid, ours))
         finally:
-            os.close(their_orders)
-            os.close(their_results)
+            theirs.close()
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
-    def _serve(self, orders: int, results: int, unused: list[int]) -> NoReturn:
+    def _serve(self, parent: Connection, unused: list[Connection]) -> NoReturn:
         """The life of a worker.
 
         It ends when it is killed, when its parent is gone, or when memory runs out.
@@ -189,19 +188,13 @@ class Workers[R]:
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
             # Ctrl-C is the parent's business.
             signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
-            for pipe in (
-                *unused,
-                *(pipe for other in self._running for pipe in (other.orders, other.results)),
-            ):
-                os.close(pipe)
+            for connection in unused:
+                connection.close()
             gc.freeze()  # Collecting the parent's objects would copy their pages.
             use_one_processor()
             self._prepare()
-            with os.fdopen(results, "wb") as output:
-                while True:
-                    pickled = self._run(_read_number(orders))
-                    output.write(len(pickled).to_bytes(NUMBER_BYTES) + pickled)
-                    output.flush()
+            while True:
+                parent.send_bytes(self._run(parent.recv()))
         finally:
             os._exit(0)  # The buffers and the exit handlers belong to the parent.
 
@@ -221,18 +214,17 @@ class Workers[R]:
 class _Worker:
     """The parent's end of a worker."""
 
-    def __init__(self, pid: int, orders: int, results: int) -> None:
+    def __init__(self, pid: int, connection: Connection) -> None:
         self.pid = pid
-        self.orders = orders
-        self.results = results
+        self.connection = connection
         self.tasks: deque[int] = deque()
 
     def assign(self, number: int) -> None:
-        os.write(self.orders, number.to_bytes(NUMBER_BYTES))
+        self.connection.send(number)
         self.tasks.append(number)
 
     def receive(self) -> tuple[int, bytes]:
-        pickled = _read(self.results, _read_number(self.results))
+        pickled = self.connection.recv_bytes()
         return self.tasks.popleft(), pickled
 
     def kill(self) -> None:
@@ -240,8 +232,7 @@ class _Worker:
         with suppress(ProcessLookupError, ChildProcessError):
             os.kill(self.pid, signal.SIGKILL)
             os.waitpid(self.pid, 0)
-        os.close(self.orders)
-        os.close(self.results)
+        self.connection.close()
 
 
 def _is_only_thread() -> bool:
@@ -253,18 +244,3 @@ def _is_only_thread() -> bool:
         return len(os.listdir("/proc/self/task")) == 1  # noqa: PTH208
     except OSError:
         return False
-
-
-def _read_number(pipe: int) -> int:
-    return int.from_bytes(_read(pipe, NUMBER_BYTES))
-
-
-def _read(pipe: int, size: int) -> bytes:
-    """Reads exactly this many bytes. Raises EOFError if the other end is closed."""
-    data = bytearray()
-    while len(data) < size:
-        piece = os.read(pipe, size - len(data))
-        if not piece:
-            raise EOFError
-        data += piece
-    return bytes(data)
