@@ -6,9 +6,10 @@ Each escapes the last character of a command's marker. In data, it does so in a 
 format's parser undoes.
 """
 
-import json
 import re
 lazy import tomllib
+
+lazy import tomlkit
 
 COMMAND = r"(?i)(?<![^\r\n])(?:[^\S\r\n]|\x1b\[\d+m)*::(?=[a-z])|##(?:vso|teamcity)?\["
 TOML_TOKEN = (
@@ -46,6 +47,6 @@ def defuse_toml(text: str) -> str:
         if token.startswith("#") or defuse(token) == token:
             return defuse(token)
         value = tomllib.loads(f"value = {token}")["value"]
-        return defuse_json(json.dumps(value, ensure_ascii=False).replace("\x7f", r"\u007f"))
+        return defuse_json(tomlkit.string(value).as_string())
 
     return re.sub(TOML_TOKEN, rewrite, text)

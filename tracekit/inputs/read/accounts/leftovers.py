@@ -100,6 +100,7 @@ def dismissal(shape: str) -> str:
 
 
 def _escape_for_toml(character: str) -> str:
+    """Escapes all that cannot be copied from a terminal. tomlkit escapes only ASCII's controls."""
     if character in '"\\':
         return f"\\{character}"
     return character if character.isprintable() else f"\\U{ord(character):08x}"

@@ -1,6 +1,5 @@
 """A log's columns during drafting: which role each may have, and how to write it in the mapping."""
 
-import json
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -10,6 +9,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
+lazy import tomlkit
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.base.immutable import immutable_value
@@ -582,7 +582,10 @@ def assignment(target: str, sources: Sequence[Mapping[str, Any]]) -> list[str]:
 
 
 def inline(value: Any) -> str:
-    """Formats a value as TOML on one line."""
+    """Formats a value as TOML on one line.
+
+    Tables are laid out here as in the manual. tomlkit would write ``[{a = 1,b = 2}]``.
+    """
     if isinstance(value, dict):
         return (
             "{ "
@@ -591,8 +594,8 @@ def inline(value: Any) -> str:
         )
     if isinstance(value, list):
         return f"[{', '.join(map(inline, value))}]"
-    return json.dumps(value, ensure_ascii=False)
+    return tomlkit.item(value).as_string()
 
 
 def as_key(text: str) -> str:
-    return text if re.fullmatch(r"[A-Za-z0-9_-]+", text) else json.dumps(text, ensure_ascii=False)
+    return tomlkit.key(text).as_string()
