@@ -12,6 +12,7 @@ from xml.etree import ElementTree
 import pytest
 
 import tracekit
+from tests.support.platforms import needs_unix
 
 pytestmark = pytest.mark.slow
 
@@ -80,6 +81,21 @@ def test_skipped(store): pytest.skip()
 def test_idle(recorder): pass
 """
 
+FORKSERVER = """
+import multiprocessing, pytest
+from tracekit.testing import Recording
+
+def write():
+    Recording.inherited().wrap({})["x"] = 1
+
+@pytest.mark.parametrize("attempt", range(2))
+def test_a_child(recorder, attempt):
+    child = multiprocessing.get_context("forkserver").Process(target=write)
+    child.start()
+    child.join()
+    assert child.exitcode == 0 and recorder.succeeded
+"""
+
 
 def run_pytest(folder: Path, *options: str, **files: str) -> subprocess.CompletedProcess[str]:
     for name, code in files.items():
@@ -103,6 +119,12 @@ def run_pytest(folder: Path, *options: str, **files: str) -> subprocess.Complete
 def test_a_project_that_does_not_use_it(tmp_path: Path) -> None:
     done = run_pytest(tmp_path, test_unused=UNUSED)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+@needs_unix
+def test_a_child_of_the_fork_server_inherits_the_current_recording(tmp_path: Path) -> None:
+    done = run_pytest(tmp_path, test_children=FORKSERVER)
+    assert "2 passed" in done.stdout, done.stdout + done.stderr
 
 
 def test_asserts_of_an_installed_tracekit_are_not_rewritten(tmp_path: Path) -> None:

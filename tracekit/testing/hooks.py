@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from tracekit.api.result import CheckFailed
+from tracekit.base.child_variables import passing_to_forkserver
 from tracekit.errors import TracekitError
 from tracekit.results import Verdict
 from tracekit.testing.recording import VARIABLE, Recording
@@ -34,8 +35,9 @@ class RecordedTest:
     def run(self, config: pytest.Config) -> Iterator[Recording]:
         """Setup and teardown of the fixture."""
         config.pluginmanager.register(self)
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setenv(VARIABLE, str(self.recording.folder))
+        folder = str(self.recording.folder)
+        with pytest.MonkeyPatch.context() as patch, passing_to_forkserver(VARIABLE, folder):
+            patch.setenv(VARIABLE, folder)
             yield self.recording
         config.pluginmanager.unregister(self)
         self.recording.close(check=self.passed)
