@@ -248,6 +248,7 @@ def test_what_http_allows_is_accepted(tmp_path: Path) -> None:
     ({"Content_Encoding": "zstd"}, Verdict.UNKNOWN), ({"Content_Encoding": "gzip"}, Verdict.UNKNOWN),
     ({"path": "/"}, Verdict.UNKNOWN), ({"Host": "collector.example"}, Verdict.UNKNOWN), ({}, Verdict.VIOLATED),
     ({"Origin": "https://site.example"}, Verdict.HOLDS), ({"path": "/v1/logs", "Host": "a.example"}, Verdict.HOLDS),
+    ({"path": "/v1development/profiles"}, Verdict.HOLDS),
 ])  # fmt: skip
 def test_a_recording_that_lost_spans_cannot_pass(
     tmp_path: Path, options: dict[str, str], verdict: Verdict, is_first: bool

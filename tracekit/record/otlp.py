@@ -12,6 +12,7 @@ import base64
 import gzip
 import io
 import json
+import re
 import socket
 import threading
 import time
@@ -52,9 +53,9 @@ JSON = "application/json"
 TRACES = "/v1/traces"
 LOGS = "/v1/logs"
 RECORDED = (TRACES, LOGS)
-METRICS = "/v1/metrics"
-"""Metrics are acknowledged and dropped. SDKs send them to the same endpoint, and would log every
-refusal."""
+DISCARDED = re.compile(r"/v1\w*/(metrics|profiles)")
+"""These are acknowledged and dropped. SDKs send them to the same endpoint, and would log every
+refusal. The version of profiles is still changing, as in ``/v1development/profiles``."""
 INVALID = (
     ValueError,
     TypeError,
@@ -236,7 +237,7 @@ class _Handler(LocalHandler):
                 kind = self.headers.get_content_type()
                 with self.server.decoding:
                     self.server.store(parse_request(_decompress(body, encoding), kind, path))
-            elif path != METRICS:
+            elif not DISCARDED.fullmatch(path):
                 raise _Refusal(HTTPStatus.NOT_FOUND, "spans must be posted to /v1/traces")
         except _Refusal as refusal:
             status, reason = refusal.args
@@ -302,7 +303,7 @@ class _Handler(LocalHandler):
         if self.command != "POST" or not hasattr(self, "headers") or "Origin" in self.headers:
             return ()
         path = self.path.partition("?")[0]
-        if path == METRICS:
+        if DISCARDED.fullmatch(path):
             return ()
         return (path,) if path in RECORDED else RECORDED
 
