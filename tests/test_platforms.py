@@ -25,7 +25,7 @@ CLIENT = "клиент"
 KEY = "鍵é"
 
 WITHOUT_UNIX = """
-import asyncio, mmap, os, signal, sys  # On Linux, asyncio itself needs these names.
+import asyncio, mmap, os, psutil, signal, sys  # On Linux, asyncio and psutil need these names.
 for module, names in (
     (os, "O_CLOEXEC O_NOFOLLOW pread pwrite fork register_at_fork sched_getaffinity sysconf sysconf_names "
          "getuid geteuid getgid chown fchmod killpg setsid getpgid mkfifo statvfs getloadavg fdatasync"),

@@ -1,4 +1,8 @@
-"""Opening, locking and appending to files in the ways that differ between Unix and Windows."""
+"""Opening, locking and appending to files in the ways that differ between Unix and Windows.
+
+filelock does not fit. It either leaves a second file among the user's logs, or locks the first byte
+of the log itself, which on Windows keeps everybody from reading a log that is being recorded.
+"""
 
 import io
 import os

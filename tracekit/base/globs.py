@@ -2,6 +2,9 @@
 
 As in a shell, ``**`` matches any number of folders, and a wildcard does not match the dot that
 starts a hidden name.
+
+`glob.glob` sees only the disk, and hangs in a folder with two links to itself. `Path.glob` skips
+linked folders below ``**``, and so would leave logs unchecked.
 """
 
 import fnmatch

@@ -11,6 +11,8 @@ from functools import lru_cache, wraps
 from pathlib import Path
 from typing import Any
 
+lazy import psutil
+
 from tracekit.base.threads import require_memory
 from tracekit.errors import TracekitError
 
@@ -63,7 +65,7 @@ def can_allocate(size: int) -> bool:
 
 
 def installed() -> int:
-    """Returns the machine's or container's memory in bytes, or `sys.maxsize` if it is unknown."""
+    """Returns the machine's or container's memory in bytes."""
     return _installed(tuple(CONTAINER), OWN_GROUP, int(time.monotonic()))
 
 
@@ -73,16 +75,11 @@ def _installed(container: tuple[Path, ...], own_group: Path, second: int) -> int
 
     So the files are read once a second.
     """
-    limits = [sys.maxsize]
-    if sys.platform == "win32":
-        import ctypes
-
-        # MEMORYSTATUSEX starts with its size, and its second word is the total.
-        status = (ctypes.c_uint64 * 8)(64)
-        if ctypes.windll.kernel32.GlobalMemoryStatusEx(status):
-            limits.append(status[1])
-    elif "SC_PHYS_PAGES" in getattr(os, "sysconf_names", ()):
-        limits.append(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
+    # Importing psutil would add 9 ms to every run, and it knows nothing of containers.
+    if "SC_PHYS_PAGES" in getattr(os, "sysconf_names", ()):
+        limits = [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")]
+    else:
+        limits = [psutil.virtual_memory().total]
     for path in (*container, *_list_limit_files(container[0].parent, own_group)):
         with suppress(OSError, ValueError):  # the file says "max" if there is no limit
             limits.append(_read_limit(path))

@@ -14,6 +14,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+lazy import psutil
 
 from tracekit.analysis.parts.rows import FEW_STRINGS
 from tracekit.base.arrays import Int64
@@ -126,15 +127,9 @@ def _default_location() -> str:
     usual = tempfile.gettempdir()
     on_disk = "/var/tmp"
     with suppress(OSError):
-        mounts = (
-            line.split()[1:3]
-            for line in os.fsdecode(Path("/proc/mounts").read_bytes()).splitlines()
-        )
-        if (
-            "TMPDIR" not in os.environ
-            and [usual, "tmpfs"] in mounts
-            and os.access(on_disk, os.W_OK)
-        ):
+        mounts = {mount.mountpoint: mount.fstype for mount in psutil.disk_partitions(all=True)}
+        is_in_memory = mounts.get(usual) == "tmpfs"
+        if is_in_memory and "TMPDIR" not in os.environ and os.access(on_disk, os.W_OK):
             return on_disk
     return usual
 

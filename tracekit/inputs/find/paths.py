@@ -4,9 +4,9 @@ import os
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
+lazy import glob
 
 from tracekit.base.globs import find_matches, has_wildcard
 from tracekit.errors import TracekitError, nearest
@@ -221,8 +221,8 @@ def matches(path: str, patterns: Sequence[str], root: Path) -> bool:
     Only ``**`` matches across slashes.
     """
     here, folder = os.getcwd(), str(root)  # noqa: PTH109 (a large baseline asks a million times)
-    parts = _parts(here, ".", path, folder)
-    return any(_begins_with(parts, _parts(here, folder, pattern, folder)) for pattern in patterns)
+    name = _rebase(here, ".", path, folder)
+    return any(_compile(_rebase(here, folder, pattern, folder)).match(name) for pattern in patterns)
 
 
 def matches_a_file(pattern: str, root: Path) -> bool:
@@ -231,22 +231,19 @@ def matches_a_file(pattern: str, root: Path) -> bool:
 
 
 @cache
-def _parts(here: str, start: str, path: str, root: str) -> tuple[str, ...]:
-    """The parts of `path`, made relative to `root` instead of `start`.
+def _rebase(here: str, start: str, path: str, root: str) -> str:
+    """Makes `path` relative to `root` instead of `start`, with a slash after each segment.
 
     Both folders are relative to `here`.
     """
-    return Path(relative(Path(here, start, path), Path(here, root))).parts
+    parts = Path(relative(Path(here, start, path), Path(here, root))).parts
+    return "".join(f"{part}/" for part in parts)
 
 
-def _begins_with(parts: Sequence[str], pattern: Sequence[str]) -> bool:
-    if not pattern:
-        return True
-    if pattern[0] == "**":
-        return any(_begins_with(parts[skipped:], pattern[1:]) for skipped in range(len(parts) + 1))
-    return (
-        bool(parts) and fnmatchcase(parts[0], pattern[0]) and _begins_with(parts[1:], pattern[1:])
-    )
+@cache
+def _compile(folder: str) -> re.Pattern[str]:
+    """Compiles a glob that ends in a slash, so that it also matches everything below."""
+    return re.compile(glob.translate(f"{folder}**", recursive=True, include_hidden=True, seps="/"))
 
 
 def existing(path: str | os.PathLike[str]) -> Path:

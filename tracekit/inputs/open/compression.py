@@ -1,15 +1,16 @@
 """Decompresses files, which are recognized by their first bytes and never by their names.
 
-Damaged or truncated data are an error, since nobody can tell what is missing. The standard
-library's file objects would silently drop a damaged second stream, so they are not used.
+Damaged or truncated data are an error, since nobody can tell what is missing.
 """
 
 import io
 import re
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from functools import partial
 from typing import IO, Any
+lazy import gzip
+lazy import lzma
 
 import pyarrow as pa
 
@@ -229,35 +230,36 @@ def _expand(source: IO[bytes], compression: str, expansion: Expansion) -> Iterat
 
 
 def _blocks(source: IO[bytes], compression: str) -> Iterator[bytes]:
-    if compression == "gzip":
-        yield from _members(source, partial(zlib.decompressobj, wbits=31))
-    elif compression == "xz":
-        import lzma
-
+    if compression == "xz":
         try:
-            yield from _members(source, lzma.LZMADecompressor)
-        except lzma.LZMAError as error:
+            yield from _xz_blocks(source)
+        except lzma.LZMAError as error:  # Not every Python has lzma, so only xz may import it.
             raise OSError(error) from None
+        return
+    if compression == "gzip":
+        stream = gzip.open(source)  # noqa: SIM115
     else:
-        with pa.CompressedInputStream(
-            source, "bz2" if compression == "bzip2" else compression
-        ) as stream:
-            yield from iter(partial(stream.read, BLOCK), b"")
+        stream = pa.CompressedInputStream(source, "bz2" if compression == "bzip2" else compression)
+    with stream:
+        yield from iter(partial(stream.read, BLOCK), b"")
 
 
-def _members(source: IO[bytes], new_decompressor: Callable[[], Any]) -> Iterator[bytes]:
-    """Yields the contents of concatenated streams, between which there may be zeros."""
+def _xz_blocks(source: IO[bytes]) -> Iterator[bytes]:
+    """Yields the contents of concatenated streams, between which there may be zeros.
+
+    `lzma.open` would silently drop a damaged second stream.
+    """
     data = b""
     while data := data or source.read(BLOCK):
         data = data.lstrip(b"\0")
         if not data:
             continue
-        member = new_decompressor()
-        while not member.eof:
-            block = member.decompress(data, BLOCK)
-            data = getattr(member, "unconsumed_tail", b"")  # lzma keeps its unread input itself
+        stream = lzma.LZMADecompressor()
+        while not stream.eof:
+            block = stream.decompress(data, BLOCK)
+            data = b""
             if block:
                 yield block
-            elif not (member.eof or data or (data := source.read(BLOCK))):
+            elif not (stream.eof or (data := source.read(BLOCK))):
                 raise EOFError
-        data = member.unused_data
+        data = stream.unused_data

@@ -32,7 +32,10 @@ def omission(kind: str, operations: int, sessions: int = 1) -> dict[str, Any] | 
 
 
 def topological_sort(targets: Iterable[int], before: Callable[[int], Iterable[int]]) -> list[int]:
-    """Lists the targets in their order, each preceded by whatever must come before it. O(edges)."""
+    """Lists the targets in their order, each preceded by whatever must come before it. O(edges).
+
+    `graphlib` lists each node as early as possible, which would put a newer write before a read.
+    """
     out: list[int] = []
     known = set[int]()
     for target in targets:
