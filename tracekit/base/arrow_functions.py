@@ -1,8 +1,9 @@
 """Arrow's compute functions, for the code that every analysis runs.
 
-Importing `pyarrow.compute` takes a tenth of a small analysis, because it generates docstrings.
-Methods such as ``array.take`` and ``array.cast`` import it too. It re-exports these names from a
-private module, which is used as long as it exists.
+Importing `pyarrow.compute` adds 8% to a small analysis, because it generates docstrings. A lazy
+import does not help, since every analysis needs some function. Methods such as ``array.take`` and
+``array.cast`` import it too. It re-exports these names from a private module, which is used as long
+as it exists.
 """
 
 from collections.abc import Sequence
