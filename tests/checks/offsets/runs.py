@@ -133,8 +133,12 @@ def run_store(random, hosts="abc", threads=1, calls=100, lag=0, keys="x", values
             step = ("w", key, random.choice(values) if values else number)
             versions[key].append((point, client[0], step[2]))
         else:
-            is_visible = lambda one: one[0] <= point - lag or one[1] == client[0]  # noqa: B023, E731
-            step = ("r", key, next(filter(is_visible, reversed(versions[key])))[2])
+            visible = [
+                value
+                for written, writer, value in versions[key]
+                if written <= point - lag or writer == client[0]
+            ]
+            step = ("r", key, visible[-1])
         history.append(Call(client, start, end, (step,)))
     return history
 

@@ -63,7 +63,12 @@ def wrong_format(path: Path, name: str, found: str, want: str) -> TracekitError:
 def empty_file(at: str) -> TracekitError:
     """Returns error TK201 for a file that has nothing but blanks."""
     return TracekitError(
-        "TK201", "the file is empty", at=at, want="a trace", kind=ErrorKind.EMPTY_FILE
+        "TK201",
+        "the file is empty",
+        at=at,
+        want="a trace",
+        help="the recorder may have been killed before it wrote anything",
+        kind=ErrorKind.EMPTY_FILE,
     )
 
 
