@@ -34,7 +34,6 @@ IMPORTED_ON_USE = {
     "tracekit.checks.isolation",
     "tracekit.checks.durability",
     "tracekit.checks.consistency.causal",
-    "tracekit.checks.consistency.durability",
     "tracekit.checks.consistency.missing_keys",
     "tracekit.checks.consistency.convergence.disagreement",
     "tracekit.checks.consistency.convergence.members",

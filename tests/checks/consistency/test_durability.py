@@ -10,12 +10,14 @@ from typing import Any
 import pytest
 
 from tests.checks.consistency.linearizability.workloads import DURABLE, Call, judged
+from tracekit.analysis.whole import analyze
 from tracekit.base.statements import Why, code_of
-from tracekit.checks.consistency import durability
+from tracekit.checks.durability import totals
 from tracekit.history.canonical import json_text
 from tracekit.history.models import Values
 from tracekit.history.models.texts import Texts
-from tracekit.results import Verdict
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.builder import TraceBuilder
 
 ELEMENTS: list[Any] = [
     1,
@@ -104,9 +106,41 @@ def test_earlier_reads_are_not_parsed_again_for_each_final_read(
 
 
 def test_final_reads_beyond_the_budget_leave_it_undecided(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(durability, "STEPS_PER_READ", 10**12)
+    monkeypatch.setattr(totals, "STEPS_PER_READ", 10**12)
     result = judged(broadcasts(5), "set-full", DURABLE)
     assert result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [Why.BUDGET]
     assert (
         result.reasons[0].startswith("4 final reads not checked") and "--budget" in result.tried[0]
     )
+
+
+def judge_two_kinds(*calls: Call) -> CheckResult:
+    """Each call has a client, a name, a key, a value and an outcome. All reads are final."""
+    builder = TraceBuilder()
+    for client, f, key, value, outcome in [("a", "append", "list", 1, "ok"), *calls]:
+        common = {"process": client, "f": f, "key": key}
+        builder.add(common | {"kind": "invoke"} | ({} if f == "read" else {"value": str(value)}))
+        builder.add(common | {"kind": outcome, "value": str(value), "history.final": f == "read"})
+    trace = builder.build()
+    result = analyze(trace.declaring(True, None), check=DURABLE)
+    return result[DURABLE]
+
+
+@pytest.mark.parametrize(
+    ("total", "verdict"), [(2, Verdict.HOLDS), (7, Verdict.HOLDS), (4, Verdict.VIOLATED)]
+)
+def test_a_counter_among_other_kinds_is_judged_like_any_other(total: int, verdict: Verdict) -> None:
+    result = judge_two_kinds(
+        ("a", "add", "n", 2, "ok"),
+        ("b", "add", "n", 5, "info"),
+        ("a", "read", "n", total, "ok"),
+        ("a", "read", "list", [1], "ok"),
+        ("c", "add", "n", 2, "ok"),
+        ("c", "append", "list", 2, "ok"),
+    )
+    assert result.verdict is verdict
+
+
+def test_an_element_that_was_added_twice_is_due_if_either_was_acknowledged() -> None:
+    calls = [("a", "add", 1, None, "info"), ("b", "add", 1, None), ("b", "read", None, "[]")]
+    assert judged(calls, "set-full", DURABLE).verdict is Verdict.VIOLATED

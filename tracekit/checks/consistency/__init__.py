@@ -33,7 +33,6 @@ look at whole histories:
 `reads_from/`          for those two, which write each read saw if values are written more than once
 `convergence/`         eventual and strong eventual consistency
 `staleness/`           how many versions, and how long, reads lag behind
-`durability`           whether acknowledged updates of sets, counters and queues are there in the end
 `store_revision`       whether one revision rises across all keys
 `tally`                the sentence that counts the lost writes which `tracekit.checks.durability` finds
 =====================  ==========================================================================================

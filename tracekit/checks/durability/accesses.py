@@ -70,13 +70,14 @@ def collect_objects(execution: Execution) -> tuple[list[Objects], list[Statement
     if transactional(execution):
         return _from_transactions(Transactions(execution), is_final)
     history = execution.derive(history_of)
-    collect = _from_assignments if history.actions.calls is None else _from_calls
-    return [collect(history, is_final[history.actions.operation])], _why_unreadable(history)
+    collect = _from_assignments if history.actions.calls is None else from_calls
+    return [collect(history, is_final[history.actions.operation])], why_unreadable(history)
 
 
-def _why_unreadable(history: History) -> list[Statement]:
+def why_unreadable(history: History, *, with_doubtful: bool = True) -> list[Statement]:
+    """Returns the reason if the model cannot read some operations."""
     unreadable = concat(history.actions.malformed, history.actions.lost)
-    unclear = union(unreadable, np.flatnonzero(history.operations.doubtful))
+    unclear = union(unreadable, np.flatnonzero(history.operations.doubtful & with_doubtful))
     if not len(unclear):
         return []
     some = count(len(unclear), "operation")
@@ -112,7 +113,8 @@ def _from_assignments(history: History, is_final: Bool) -> Objects:
     )
 
 
-def _from_calls(history: History, is_final: Bool) -> Objects:
+def from_calls(history: History, is_final: Bool) -> Objects:
+    """Returns the lists or queues of a history. The mask has an entry for each of its calls."""
     operation = history.actions.operation
     calls = history.actions.calls
     assert calls is not None, "logs and queues have a step function"
@@ -136,7 +138,7 @@ def _from_calls(history: History, is_final: Bool) -> Objects:
         )
 
     drains = results[is_final & calls.are_to("dequeue") & (calls.answered == ABSENT)]
-    dequeues = results[calls.are_to("dequeue")]
+    dequeues = results[calls.are_to("dequeue", "receive")]
     is_unanswered = dequeues.value == UNANSWERED
     seen = dequeues[~is_unanswered]
     return Objects(

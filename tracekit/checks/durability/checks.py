@@ -14,9 +14,10 @@ from tracekit.checks.consistency.missing_starts import judge_with_any_starts, wi
 from tracekit.checks.durability.marks import FINAL, has_final_reads, is_read_back
 from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
+from tracekit.history.models import why_none
 from tracekit.results import CheckResult
-lazy from tracekit.checks.consistency.durability import judge_converging
-lazy from tracekit.checks.durability.totals import judge_totals
+lazy from tracekit.checks.durability.drains import judge_drains
+lazy from tracekit.checks.durability.totals import judge_reads, judge_states
 lazy from tracekit.checks.durability.verdict import judge_writes
 
 NAME = "consistency.durability"
@@ -82,23 +83,21 @@ def durability(execution: Execution, options: Options) -> CheckResult:
             return timed
         execution = timed
 
-    if _needs_totals(execution):
-        return judge_with_any_starts(judge_totals, execution, options)
+    if _has_only_states(execution):
+        return judge_with_any_starts(judge_states, execution, options)
     if not is_read_back(execution):
-        return judge_clients(
-            NAME, partial(judge_with_any_starts, judge_converging), execution, options
-        )
+        history = execution.derive(history_of)
+        if history.choice is None and _is_promised(execution):
+            return CheckResult(reasons=(history.undeclared or why_none(history.operations)[0],))
+        judge = judge_drains if history.model.name == "bag" else judge_reads
+        return judge_clients(NAME, partial(judge_with_any_starts, judge), execution, options)
     if has_marks(execution.trace):
         return judge_writes(execution, options)
     return judge_with_any_starts(judge_writes, execution, options)
 
 
-def _needs_totals(execution: Execution) -> bool:
-    """Whether the final values are only in states, or no model covers all objects."""
-    if _is_promised(execution) or not _has_updates(execution):
+def _has_only_states(execution: Execution) -> bool:
+    """Whether the replicas' last states have to stand in for final reads."""
+    if _is_promised(execution) or not _has_updates(execution) or not _has_values(execution):
         return False
-    is_final = with_starts(execution, longest=False).derive(find_final)
-    if _has_values(execution) and not is_final.any():
-        return True
-    model = execution.derive(history_of).model
-    return not is_read_back(execution) and model.name not in ("set", "counter")
+    return not with_starts(execution, longest=False).derive(find_final).any()

@@ -10,7 +10,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, 
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement
 from tracekit.checks.consistency.convergence.final_reads import SETTLE
-from tracekit.checks.consistency.history import transactional
+from tracekit.checks.consistency.history import History, Operation, transactional
 from tracekit.checks.consistency.ladder import LINEARIZABLE, implied
 from tracekit.checks.durability.accesses import Accesses, Objects, Sort, collect_objects
 from tracekit.execution import Execution
@@ -74,7 +74,7 @@ def find_losses(execution: Execution) -> tuple[list[Losses], list[Statement]]:
     weak_models = find_weak_models(execution)
     losses = []
     for objects in collected:
-        audit = _Audit(objects, execution.operations)
+        audit = Audit(objects, execution.operations)
         if objects.sort is Sort.REGISTER and weak_models:
             keeps_order = bool(weak_models & ORDERED_WRITES)
             losses.append(audit.judge_replicas(keeps_order, run.bounds.get(SETTLE)))
@@ -85,13 +85,31 @@ def find_losses(execution: Execution) -> tuple[list[Losses], list[Statement]]:
     return losses, reasons
 
 
+def find_earlier(
+    history: History, first: Int64 | Operation, second: Int64 | Operation, skew: int | None
+) -> Bool:
+    """Which of the first operations certainly finished before the second ones started.
+
+    A client's own calls are in order even within one tick, and however far the clocks differ.
+    """
+    operations = history.operations
+    seq = history.execution.trace.seq
+    end = operations.end[first]
+    start = operations.start[second]
+    is_in_turn = seq[operations.completion[first]] < seq[operations.row[second]]
+    by_own_clock = (end < start) | ((end == start) & is_in_turn)
+    by_any_clock = skew is not None and np.minimum(end, NEVER - skew) + skew < start
+    is_own = operations.process[first] == operations.process[second]
+    return np.where(is_own, by_own_clock, by_any_clock)
+
+
 def _number_jointly(first: Int64, second: Int64) -> tuple[Int64, Int64]:
     """Replaces the numbers of two arrays by their ranks among all of them."""
     ranks = factorize(concat(first, second))[1]
     return ranks[: len(first)], ranks[len(first) :]
 
 
-def _pair_jointly(first: Accesses, second: Accesses) -> tuple[Int64, Int64]:
+def pair_jointly(first: Accesses, second: Accesses) -> tuple[Int64, Int64]:
     """Gives each pair of a key and a value a small number, which is the same in both tables."""
     pairs = combine_codes(concat(first.key, second.key), concat(first.value, second.value))
     return _number_jointly(pairs[: len(first)], pairs[len(first) :])
@@ -111,7 +129,7 @@ def _count_equal(values: Int64, wanted: Int64) -> Int64:
     return np.bincount(values, minlength=len(values) + len(wanted))[wanted]
 
 
-class _Audit:
+class Audit:
     """Compares the acknowledged writes with the final reads.
 
     The masks have one entry for each such write.
@@ -140,7 +158,7 @@ class _Audit:
         writes = self.writes
         sources = self.objects.writes
         reads = self.objects.final_reads
-        source_pair, read_pair = _pair_jointly(sources, reads)
+        source_pair, read_pair = pair_jointly(sources, reads)
         is_unwritten = ~isin(read_pair, source_pair) & ~isin(reads.value, self.objects.initial)
         survivors = sources[isin(source_pair, read_pair)]
         last_end = _find_largest(
@@ -207,7 +225,7 @@ class _Audit:
         writes = self.writes
         sources = self.objects.writes
         reads = self.objects.final_reads
-        source_pair, read_pair = _pair_jointly(sources, reads)
+        source_pair, read_pair = pair_jointly(sources, reads)
         source_count = _count_equal(source_pair, read_pair)
 
         blank = np.flatnonzero((source_count == 0) & isin(reads.value, self.objects.initial))
@@ -223,7 +241,7 @@ class _Audit:
         newest_first = np.argsort(self.latest_end[source], kind="stable")[::-1]
         traced = traced[newest_first]
         source = source[newest_first]
-        read_group, write_group = _pair_jointly(
+        read_group, write_group = pair_jointly(
             Accesses(source, reads.key[traced], self.client[source]),
             Accesses(writes.at, writes.key, self.client[writes.at]),
         )
@@ -242,11 +260,11 @@ class _Audit:
         is_judged = self.is_read
         if allows_lost_updates:
             is_judged = is_judged & ~self._may_be_overwritten()
-        lost, suspects = self._count_missing(is_judged & self.is_due)
-        missing, _ = self._count_missing(is_judged)
+        lost, suspects = self.count_missing(is_judged & self.is_due)
+        missing, _ = self.count_missing(is_judged)
 
         # With repeated values, a write of unknown outcome may have taken the place of a lost one.
-        pair, _ = _pair_jointly(self.objects.writes, self.objects.seen)
+        pair, _ = pair_jointly(self.objects.writes, self.objects.seen)
         are_distinct = len(np.unique(pair)) == len(pair)
         return Losses(
             self.objects,
@@ -259,12 +277,12 @@ class _Audit:
         )
 
     def _count_unseen(self, chosen: Bool) -> int:
-        return len(self._find_unseen(self.writes[chosen])[0])
+        return len(self.find_unseen(self.writes[chosen]))
 
-    def _find_unseen(self, writes: Accesses) -> tuple[Int64, Bool]:
-        """Returns the key of each unseen element, and which writes have such an element's value."""
+    def find_unseen(self, writes: Accesses) -> Accesses:
+        """Returns a write for each unseen element. Of those with equal values, it is the first."""
         seen = self.objects.seen
-        pair, seen_pair = _pair_jointly(writes, seen)
+        pair, seen_pair = pair_jointly(writes, seen)
         if self.objects.sort is Sort.QUEUE:
             times_seen = _count_equal(seen_pair, pair)
         else:
@@ -272,13 +290,14 @@ class _Audit:
             times_seen = _find_largest(seen_pair, _count_equal(within_read, within_read), pair, 0)
         shortfall = np.maximum(_count_equal(pair, pair) - times_seen, 0)
         _, first = np.unique(pair, return_index=True)
-        return np.repeat(writes.key[first], shortfall[first]), shortfall > 0
+        return writes[np.repeat(first, shortfall[first])]
 
-    def _count_missing(self, chosen: Bool) -> tuple[int, Accesses]:
+    def count_missing(self, chosen: Bool) -> tuple[int, Accesses]:
         """Returns how many of the chosen writes are missing, and the writes that include them."""
         writes = self.writes[chosen]
-        unseen_keys, is_short = self._find_unseen(writes)
-        keys, missing = np.unique(unseen_keys, return_counts=True)
+        unseen = self.find_unseen(writes)
+        is_short = isin(*pair_jointly(writes, unseen))
+        keys, missing = np.unique(unseen.key, return_counts=True)
         if self.objects.unanswered is not None:
             missing = np.maximum(missing - _count_equal(self.objects.unanswered.key, keys), 0)
         return int(missing.sum()), writes[is_short & isin(writes.key, keys[missing > 0])]
@@ -289,7 +308,7 @@ class _Audit:
         That one may have written back an older list.
         """
         writes = self.writes
-        pair, seen_pair = _pair_jointly(self.objects.writes, self.objects.seen)
+        pair, seen_pair = pair_jointly(self.objects.writes, self.objects.seen)
         survivors = self.objects.writes[isin(pair, seen_pair)]
         keys = concat(survivors.key, writes.key)
         size = len(survivors)

@@ -1,245 +1,291 @@
-"""Compares the final value of each counter, set and list with its acknowledged updates.
+"""Checks that the final values of counters, sets and lists account for their updates.
 
     r1: adds 1 ---- adds 1 ---- holds 2
     r2: adds 1 ---------------- holds 2       They agree, but the updates add up to 3.
 
-This is for final values that only the replicas' states show, and for runs whose keys are of several
-kinds. The calls and the value tell a key's kind. A key whose value does not fit its calls, such as
-a counter that is printed with its bookkeeping, is not judged.
+The values come from final reads, or else from the replicas' last states. Unless one model covers
+all keys, the calls and the values tell a key's kind. A key whose values do not fit its calls, such
+as a counter that is printed with its bookkeeping, is not judged.
 """
 
-from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, factorize
+from tracekit.base.arrays import Bool, concat, isin, order_by
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import as_int, count, listed, shorten
-from tracekit.checks.consistency.convergence.eventual import has_states
 from tracekit.checks.consistency.convergence.final_reads import (
     DECLARE_SETTLE,
-    SET_CALLS,
     are_reads,
     find_final,
-    find_writes,
+    has_marks,
 )
 from tracekit.checks.consistency.convergence.printed_values import (
     Value,
     as_map,
     is_collection,
-    parse_result,
     show,
 )
-from tracekit.checks.consistency.convergence.states.differences import WIDTH, name_some
+from tracekit.checks.consistency.convergence.states.differences import WIDTH
 from tracekit.checks.consistency.convergence.states.last_states import settle_survivors
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.doubts import doubts_of, excuse_violations, suspend
-from tracekit.checks.consistency.history import History, history_of
-from tracekit.checks.consistency.tally import OUT_OF_RANGE
+from tracekit.checks.consistency.examined import why_no_real_time, why_no_response
+from tracekit.checks.consistency.history import (
+    BEFORE,
+    GIVE_SKEW,
+    History,
+    converging,
+    history_of,
+)
+from tracekit.checks.consistency.initial import assumed_empty
+from tracekit.checks.durability.accesses import why_unreadable
+from tracekit.checks.durability.contents import (
+    INSERTIONS,
+    MAX_SHOWN,
+    NONE_ACKNOWLEDGED,
+    Calls,
+    Loss,
+    Members,
+    Sum,
+)
+from tracekit.checks.durability.losses import find_earlier
 from tracekit.checks.rules import witness
-from tracekit.execution import Execution, Options
-from tracekit.history.models.objects import COUNTING
+from tracekit.execution import Budget, Execution, Options
+from tracekit.history.models import ABSENT
+from tracekit.history.models.values import coded
 from tracekit.history.operations import Outcome
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.columns import Column
 
-SIGNS = {"add": 1, **{name: -1 if f == "decrement" else 1 for name, f in COUNTING.items()}}
-INSERTIONS = (*SET_CALLS, "append", "insert")
-MAX_SHOWN = 3
-"""The most updates that a finding shows."""
 STARTS_EMPTY = Statement(Assumed.INITIAL_VALUE, "counters, sets and lists start empty (assumed)")
+STEPS_PER_READ = 2000
 
 
-class Update(NamedTuple):
-    """Some calls that are alike. `operation` is one of them."""
+class Final(NamedTuple):
+    """A final value of a key, and the row that shows it.
 
-    call: str
-    argument: Value
-    is_acknowledged: bool
-    times: int
-    operation: int
+    read: the operation that returned it, or -1 for a replica's state.
+    is_late: whether every update had had its time to arrive.
+    """
 
-
-class FinalValue(NamedTuple):
-    """What a row shows of a key. It is late if every update had had its time to arrive."""
-
-    row: int
-    verb: str
     value: Value
-    is_late: bool
+    row: int
+    read: int = -1
+    is_late: bool = True
 
 
-class Loss(NamedTuple):
-    """What is wrong with a final value, and the operations that show it. It may be nothing."""
-
-    anomaly: str = ""
-    clause: str = ""
-    operations: Sequence[int] = ()
-    is_out_of_range: bool = False
-
-
-def judge_totals(execution: Execution, options: Options) -> CheckResult:
-    """Checks that each key's final values account for its acknowledged updates."""
+def judge_reads(execution: Execution, options: Options) -> CheckResult:
+    """Checks each key's final reads: those that are marked or settled, or else the last one."""
     history = execution.derive(history_of)
-    finals = defaultdict[int, dict[Value, FinalValue]](dict)
-    for key, final in [*_read_values(history)] or _held_values(history):
-        if final.is_late or final.value not in finals[key]:
-            finals[key][final.value] = final
+    is_modeled = history.model.name in ("set", "counter")
+    if is_modeled and (unreadable := why_unreadable(history, with_doubtful=False)):
+        return CheckResult(reasons=tuple(unreadable))
+    calls = _group_calls(history, history.model.name if is_modeled else None)
+    finals = {key: _select_final_reads(history, own) for key, own in calls.items()}
+    result = _judge(history, calls, finals, options)
+    if not result.violations_total and not result.reasons and (why := _why_vacuous(history, calls)):
+        result = replace(result, reasons=(why,))
 
-    initial = history.choice_or_default.initial
-    losses: list[tuple[int, FinalValue, Loss]] = []
-    unjudged = []
-    compared = 0
-    for key, updates in _group_updates(history).items():
-        judged = [(one, _find_loss(updates, one.value, initial)) for one in finals[key].values()]
-        if not judged or any(loss is None for _, loss in judged):
-            unjudged.append(history.key_name(key))
-            continue
-        compared += len(judged)
-        losses += [(key, final, loss) for final, loss in judged if loss and loss.anomaly]
+    which = "reads marked final"
+    if not has_marks(execution.trace):
+        is_last = converging(execution) and not execution.derive(find_final).any()
+        which = "the last read" if is_last else "reads after the settling time"
+    plain = f"only {which} must see every write"
+    rests_on = [Statement(Assumed.CONVENTION, f"final reads: {which}", plain=plain)]
+    if history.operations.real_time.has_several_sources:
+        rests_on.append(history.operations.real_time.text)
+    if history.choice and is_modeled:
+        assumed = assumed_empty(history.choice)
+        return replace(result, rests_on=(history.choice.text, *rests_on, *assumed))
+    return replace(result, rests_on=(*rests_on, *result.rests_on))
 
+
+def judge_states(execution: Execution, options: Options) -> CheckResult:
+    """Checks each key's values in the replicas' last states."""
+    history = execution.derive(history_of)
+    replicas = execution.derive(Replicas)
+    finals = defaultdict[int, dict[Value, Final]](dict)
+    if (replicas.spelling[replicas.is_state] >= 0).all():
+        settling, _ = settle_survivors(replicas)
+        late = set(settling.last.at[settling.is_late()].tolist())
+        for at, key, value in replicas.list_values(settling.last.at):
+            if at in late or value not in finals[key]:
+                finals[key][value] = Final(value, int(replicas.rows[at]), is_late=at in late)
+
+    calls = _group_calls(history, None)
+    result = _judge(history, calls, {key: [*finals[key].values()] for key in calls}, options)
     doubts = execution.derive(doubts_of)
-    reasons = doubts.reasons
-    if unjudged or not compared:
+    if result.violations_total and doubts.missing:
+        return excuse_violations(result, doubts)
+    return replace(result, reasons=(*doubts.reasons, *result.reasons))
+
+
+def _group_calls(history: History, model: str | None) -> dict[int, Calls]:
+    """Returns the calls of each key. Without a model, a key that nobody updates has no kind."""
+    operations = history.operations
+    f = operations.f
+    if f is None or f.texts is None:
+        return {}
+    spelled = [history.model.canonical(text) or text for text in f.texts.to_pylist()]
+    names = np.where(are_reads(operations), "read", concat(spelled, "")[f.array])
+    is_read = names == "read"
+    invoked, returned, values = coded(operations)
+    codes = np.where(is_read | ((operations.invoke < 0) & (invoked == ABSENT)), returned, invoked)
+    is_update = f.filled & ~is_read & (names != "contains") & (operations.outcome != Outcome.FAIL)
+
+    key_of, _ = operations.keys
+    kept = np.flatnonzero(is_update | (is_read & (operations.outcome == Outcome.OK)))
+    kept = kept[order_by(key_of[kept])]
+    keys, starts = np.unique(key_of[kept], return_index=True)
+    return {
+        key: Calls(own, names[own], codes[own], values, model)
+        for key, own in zip(keys.tolist(), np.split(kept, starts)[1:], strict=True)
+        if model or is_update[own].any()
+    }
+
+
+def _select_final_reads(history: History, calls: Calls) -> list[Final]:
+    """Returns the last final read of each value. Under a model, every marked read counts."""
+    execution = history.execution
+    is_marked = has_marks(execution.trace)
+    reads = np.flatnonzero(calls.name == "read")
+    newest_first = reads[order_by(history.operations.start[calls.operation[reads]])[::-1]]
+    chosen = newest_first[execution.derive(find_final)[calls.operation[newest_first]]]
+    if not is_marked and not len(chosen) and converging(execution):
+        chosen = newest_first[:1]
+    _, first = np.unique(calls.code[chosen], return_index=True)
+    values = {calls.code[at]: calls.parse(at) for at in chosen[first].tolist()}
+    chosen = np.sort(chosen if is_marked and calls.model else chosen[first])
+    return [
+        Final(values[code], history.row(read, completed=True), read)
+        for code, read in zip(calls.code[chosen], calls.operation[chosen].tolist(), strict=True)
+    ]
+
+
+def _why_vacuous(history: History, calls: Mapping[int, Calls]) -> Statement | None:
+    """The reason if no element could have been lost. A counter can be wrong without updates."""
+    is_ok = history.operations.outcome == Outcome.OK
+    results = 0
+    for own in calls.values():
+        if own.model != "set" or is_ok[own.operation[isin(own.name, INSERTIONS)]].any():
+            return why_no_real_time(history.operations)
+        results += np.count_nonzero(own.code[own.name == "read"] != ABSENT)
+    return None if results > 1 else why_no_response(history.operations, NONE_ACKNOWLEDGED)
+
+
+def _judge(
+    history: History,
+    calls: Mapping[int, Calls],
+    finals: Mapping[int, list[Final]],
+    options: Options,
+) -> CheckResult:
+    budget = Budget(options.budget_s)
+    is_ok = history.operations.outcome == Outcome.OK
+    losses = []
+    unjudged = []
+    compared = skipped = 0
+    depends_on_clocks = False
+    for key, own in calls.items():
+        contents = _choose_kind(history, own, {final.value for final in finals[key]}, budget)
+        if contents is None or not contents.fits:
+            if finals[key] or is_ok[own.operation[own.name != "read"]].any():
+                unjudged.append(history.key_name(key))
+            continue
+        for final in finals[key]:
+            if budget.left < 0:
+                skipped += 1
+                continue
+            budget.take(STEPS_PER_READ + len(own.code))
+            compared += 1
+            if loss := contents.find_loss(final.value, *_place(history, own, final, history.skew)):
+                losses.append((key, final, loss))
+            elif history.skew is None and not depends_on_clocks:
+                by_clock = _place(history, own, final, 0)
+                depends_on_clocks = contents.find_loss(final.value, *by_clock) is not None
+
+    reasons = []
+    tried = []
+    if skipped:
+        why = f"{count(skipped, 'final read')} not checked: {budget.spent}"
+        reasons.append(budget.spent.reworded(why))
+        tried.append(f"--check consistency.durability --budget {max(10 * budget.seconds, 600):g}s")
+    elif unjudged or not compared:
         which = listed(unjudged[:MAX_SHOWN], "or") if unjudged else "any key"
         why = f"no final value of {which} can be compared with its updates"
-        reasons += (Statement(Why.NOT_SETTLED, why),)
+        reason = Statement(Why.NOT_SETTLED, why)
+        step = "read once more after all updates have propagated"
+        reasons.append(reason if all(finals.values()) else reason.with_step(step))
+    if depends_on_clocks:
+        clocks = history.operations.real_time.text
+        why = f"a final read may have started before the update that it misses ({clocks})"
+        reasons.append(Statement(Why.CLOCKS_DIFFER, why))
+        tried.append(GIVE_SKEW)
+
     certain = [(key, final, loss) for key, final, loss in losses if final.is_late]
+    shown = (certain or losses)[: options.listed]
+    are_read = any(own.model for own in calls.values())
     result = CheckResult(
-        examined={"final values": compared} if compared else {},
-        violations=tuple(_describe(history, *one) for one in (certain or losses)[: options.listed]),
+        examined={"final reads" if are_read else "final values": compared} if compared else {},
+        violations=tuple(_describe(history, calls[one[0]], *one) for one in shown),
         violations_total=len(certain or losses),
-        reasons=reasons,
-        rests_on=() if initial else (STARTS_EMPTY,),
+        reasons=tuple(reasons),
+        tried=tuple(tried),
+        rests_on=() if history.choice_or_default.initial else (STARTS_EMPTY,),
     )
     if losses and not certain:
         excuse = Statement(Why.NOT_SETTLED, "But the updates may not have had the time to arrive.")
         return suspend(result, excuse, (DECLARE_SETTLE,))
-    return excuse_violations(result, doubts) if losses and doubts.missing else result
+    return result
 
 
-def _read_values(history: History) -> Iterator[tuple[int, FinalValue]]:
-    """Yields the distinct results of each key's final reads."""
-    operations = history.operations
-    results = operations.returned
-    if results is None:
-        return
-    key_of, _ = operations.keys
-    reads = np.flatnonzero(history.execution.derive(find_final) & are_reads(operations))
-    codes = combine_codes(key_of[reads], _encode(results, reads))
-    for read in reads[np.unique(codes, return_index=True)[1]].tolist():
-        value = parse_result(history.answer(read))
-        yield int(key_of[read]), FinalValue(history.row(read, completed=True), "reads", value, True)
-
-
-def _held_values(history: History) -> Iterator[tuple[int, FinalValue]]:
-    """Yields each key's values in the replicas' last states."""
-    if history.execution.trace.outline is not None or not has_states(history.execution):
-        return
-    replicas = history.execution.derive(Replicas)
-    if (replicas.spelling[replicas.is_state] < 0).any():
-        return
-    settling, _ = settle_survivors(replicas)
-    late = set(settling.last.at[settling.is_late()].tolist())
-    for at, key, value in replicas.list_values(settling.last.at):
-        yield key, FinalValue(int(replicas.rows[at]), "holds", value, at in late)
-
-
-def _group_updates(history: History) -> dict[int, list[Update]]:
-    operations = history.operations
-    key_of, _ = operations.keys
-    writes = np.flatnonzero(find_writes(operations)[0])
-    is_acknowledged = (operations.outcome == Outcome.OK) & ~operations.doubtful
-    columns = filter(None, (operations.f, operations.invoked, operations.returned))
-    codes = [_encode(column, writes) for column in columns]
-    alike = combine_codes(key_of[writes], is_acknowledged[writes].astype(np.int64), *codes)
-    _, first, times = np.unique(alike, return_index=True, return_counts=True)
-
-    updates = defaultdict(list)
-    for write, number in sorted(zip(writes[first].tolist(), times.tolist(), strict=True)):
-        argument = parse_result(history.given(write))
-        update = Update(history.call(write), argument, bool(is_acknowledged[write]), number, write)
-        updates[int(key_of[write])].append(update)
-    return updates
-
-
-def _encode(column: Column, calls: Int64) -> Int64:
-    """Numbers the values of some calls from 1. A missing value is 0."""
-    codes: Int64 = (factorize(column.array[calls])[1] + 1) * column.filled[calls]
-    return codes
-
-
-def _find_loss(updates: Sequence[Update], value: Value, initial: str | None) -> Loss | None:
-    """Returns None if the key is neither a counter nor a collection."""
-    total = as_int(value) if isinstance(value, str) else None
-    if total is not None:
-        start = as_int(initial or "0")
-        return None if start is None else _compare_sum(updates, total, start)
-    if is_collection(value) and not as_map(value):
-        return _compare_members(updates, Counter(iter(value)))
-    return None
-
-
-def _compare_sum(updates: Sequence[Update], total: int, start: int) -> Loss | None:
-    """An update without a response may or may not count."""
-    amounts = [1 if one.argument == "nil" else as_int(show(one.argument)) for one in updates]
-    if None in amounts or any(update.call not in SIGNS for update in updates):
+def _choose_kind(
+    history: History, calls: Calls, values: set[Value], budget: Budget
+) -> Sum | Members | None:
+    """Returns the object that has some final values, if they are all numbers or all collections."""
+    if not values:
         return None
-    pairs = zip(updates, amounts, strict=True)
-    changes = np.array([SIGNS[one.call] * one.times * (by or 0) for one, by in pairs], object)
-    is_acknowledged = np.array([update.is_acknowledged for update in updates])
-
-    low, high = _find_range(start + changes[is_acknowledged].sum(), changes[~is_acknowledged])
-    if low <= total <= high:
-        return Loss()
-    least, most = _find_range(start, changes)
-    expected = f"{low:,}" if low == high else f"between {low:,} and {high:,}"
-    shown = [update.operation for update in updates if update.is_acknowledged]
-    clause = f"the acknowledged updates add up to {expected}"
-    return Loss("lost-updates", clause, shown, is_out_of_range=not least <= total <= most)
+    if all(is_collection(value) and not as_map(value) for value in values):
+        return Members(calls, values, budget)
+    initial = history.choice_or_default.initial
+    start = 0 if initial is None or (calls.model and initial == "any") else as_int(initial)
+    are_numbers = all(isinstance(value, str) and as_int(value) is not None for value in values)
+    return Sum(calls, start, budget) if start is not None and (calls.model or are_numbers) else None
 
 
-def _find_range(start: int, changes: Collection[int]) -> tuple[int, int]:
-    """Returns the smallest and the largest number that some of the changes lead to."""
-    return start + sum(min(by, 0) for by in changes), start + sum(max(by, 0) for by in changes)
+def _place(history: History, calls: Calls, final: Final, skew: int | None) -> tuple[Bool, Bool]:
+    """Returns which calls are due, and which are open. A last state follows every update."""
+    operations = history.operations
+    own = calls.operation
+    if final.read < 0:
+        is_due = (operations.outcome[own] == Outcome.OK) & ~operations.doubtful[own]
+        return is_due, ~is_due
+    is_due = find_earlier(history, own, final.read, skew)
+    return is_due, ~is_due & ~find_earlier(history, final.read, own, skew)
 
 
-def _compare_members(updates: Sequence[Update], members: Counter[Value]) -> Loss | None:
-    """An element that anybody tried to remove need not be there."""
-    inserted = {update.argument for update in updates if update.call in INSERTIONS}
-    removed = {update.argument for update in updates if update.call == "remove"}
-    has_other_calls = any(update.call not in (*INSERTIONS, "remove") for update in updates)
-    is_spelled_alike = not members or not inserted.isdisjoint(members)
-    if has_other_calls or not is_spelled_alike or (removed and removed.isdisjoint(inserted)):
-        return None
+def _describe(history: History, calls: Calls, key: int, final: Final, loss: Loss) -> Violation:
+    shown = calls.operation[list(dict.fromkeys(loss.shown))].tolist()
+    is_counter = not is_collection(final.value)
+    if final.read >= 0:
+        did = f"{history.who(final.read)} read {history.key_name(key)}"
+        summary = f"{history.did(final.read) if is_counter else did}{loss.clause}."
+        ties = [
+            (one, other, BEFORE)
+            for one in shown
+            for other in (*shown, final.read)
+            if find_earlier(history, one, other, history.skew)
+        ]
+        facts = history.facts(final.read) | loss.facts
+        return history.violation(loss.anomaly, summary, final.read, shown, ties, facts)
 
-    kept = [one for one in updates if one.is_acknowledged and one.argument not in removed]
-    due = Counter[Value]()
-    for update in kept:
-        due[update.argument] = (
-            1 if update.call in SET_CALLS else due[update.argument] + update.times
-        )
-    lost = due - members
-    if not lost:
-        return Loss()
-    verb = "is" if lost.total() == 1 else "are"
-    elements = count(due.total(), "acknowledged element")
-    clause = f"{lost.total():,} of {elements} {verb} missing: {name_some(lost)}"
-    return Loss("lost-elements", clause, [one.operation for one in kept if one.argument in lost])
-
-
-def _describe(history: History, key: int, final: FinalValue, loss: Loss) -> Violation:
     trace = history.execution.trace
     name = history.keys[1][key]
-    subject = "" if name is None else f"{name} = "
-    value = shorten(show(final.value), WIDTH)
-    if is_collection(final.value) and value.endswith("…"):
-        value = count(len(final.value), "element")
-    outcome = f"{final.verb} {subject}{value}"
-    summary = f"{trace.processes[trace.process[final.row]]} {outcome}, but {loss.clause}."
-    steps = [(history.row(one, True), history.does(one)) for one in loss.operations[:MAX_SHOWN]]
-    steps.append((final.row, outcome))
-    facts = {"key": name, OUT_OF_RANGE: True} if loss.is_out_of_range else {"key": name}
+    holds = f"holds {'' if name is None else f'{name} = '}{shorten(show(final.value), WIDTH)}"
+    summary = f"{trace.processes[trace.process[final.row]]} {holds}{loss.clause}."
+    steps = [*((history.row(one, True), history.does(one)) for one in shown), (final.row, holds)]
+    facts = {"key": name, **loss.facts}
     return witness.violation(history.execution, loss.anomaly, summary, steps, facts=facts)
