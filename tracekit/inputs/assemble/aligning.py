@@ -1,4 +1,4 @@
-"""Puts the logs of one run on one time axis, if their times lack a date or a zone.
+"""Puts the logs of one run on one time axis, if their times lack a date, its order or a zone.
 
 Each log has been unwrapped on its own, so one that starts after midnight is a day behind one that
 starts before.
@@ -13,14 +13,16 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.statements import Assumed, facts_of
-from tracekit.base.words import count
+from tracekit.base.words import count, listed
 from tracekit.inputs.parse.times import rollovers
 from tracekit.inputs.parse.times.dates import zone_offset
+from tracekit.inputs.parse.times.looks import DATE_ORDERS
 from tracekit.inputs.parse.times.rollovers import DAY, HOUR, YEAR, nearest_multiple
 from tracekit.inputs.parse.times.zones import doubt_one_zone
 from tracekit.inputs.read.formats.jepsen.line_times import keep_line_order, past_rollovers
-from tracekit.trace.provenance.guesses import Alternative, Guess, in_every_reading
+from tracekit.trace.provenance.guesses import Alternative, Guess, guesses_among, in_every_reading
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.parse.times.spellings import guess_dates, rank_orders, read_days
 
 MAX_ZONE_HOURS = 14
 MAX_DAYS = 7
@@ -81,7 +83,7 @@ def _in_named_zone(logs: Sequence[Trace]) -> Sequence[Trace]:
 
 def on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
     """Returns the logs, each moved to the day or year that is nearest to the others."""
-    logs = _with_largest_error([past_rollovers(log) for log in logs])
+    logs = _with_largest_error([past_rollovers(log) for log in _in_one_date_order(logs)])
     may_move = (_fact(log, "period_ns") or _fact(log, "local_times") for log in logs)
     if len(logs) < 2 or not any(may_move):
         return list(logs)
@@ -109,6 +111,40 @@ def on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
         else log
         for log in logs
     ]
+
+
+def _in_one_date_order(logs: Sequence[Trace]) -> Sequence[Trace]:
+    """Settles for the whole run whether 01/04/2026 is in April. Each log has chosen on its own."""
+    dates = {text for log in logs for text in _fact(log, "dates") or ()}
+    if not dates or len(logs) < 2:
+        return logs
+    dated = (log for log in logs if not _fact(log, "dates") and not _fact(log, "period_ns"))
+    times = (ns for log in dated for ns in time_range(log) or () if ns > rollovers.MAX_UPTIME)
+    known = list(map(rollovers.date_of, times))
+    orders = rank_orders(dates, known)
+    notes = []
+    if len(read_days(dates, orders[0])) < len(dates):
+        orders = []
+        own = ((Path(log.path or "a log").name, _fact(log, "orders") or ()) for log in logs)
+        names = {DATE_ORDERS[fits[0]]: name for name, fits in own if len(fits) == 1}
+        evidence = listed([f"{name} has {order}" for order, name in names.items()])
+        chosen = "the logs write their dates in different orders"
+        notes.append(Guess(Assumed.READER, chosen, evidence, "write all dates as YYYY-MM-DD"))
+
+    def reorder(log: Trace) -> Trace:
+        guess = next((one for one in guesses_among(log.inferred) if "dates" in one.facts), None)
+        if guess is None:
+            return log
+        as_read = partial(replace, log, inferred=tuple(one for one in log.inferred if one != guess))
+        others = zip(guess.facts["orders"][1:], guess.alternatives, strict=True)
+        offered = {order: other.reread for order, other in others if other.reread}
+        rereads = {order: offered.get(order, as_read) for order in orders or guess.facts["orders"]}
+        matters = len(dates) > 1 or bool(known)
+        guess = guess_dates(guess.facts["dates"], rereads, guess.facts["advice"], matters)
+        log = rereads[guess.facts["orders"][0]]()
+        return replace(log, inferred=(*log.inferred, guess, *notes))
+
+    return list(map(reorder, logs))
 
 
 def _on_one_calendar(logs: Sequence[Trace]) -> list[Trace]:

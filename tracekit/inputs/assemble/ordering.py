@@ -24,6 +24,7 @@ lazy from tracekit.inputs.assemble.unread_times import (
     find_in_lines,
     quote,
     read_records,
+    with_date_order,
 )
 
 READ_IN_FULL = {"tracekit-jsonl", "tracekit-csv", "parquet", "jepsen-edn"}
@@ -37,6 +38,8 @@ def in_real_order(log: Trace, file: Path | None = None) -> Trace:
     is_settled = file is None and has_fact(log, SETTLED)
     if len(log) < 2 or log.fragment or is_settled:
         return log
+    if not physical_clock(log) and (names := _name_time_columns(log)):
+        log = with_date_order(log, names)
     return in_every_reading(partial(settle_order, gather=partial(_gather, file=file)), log)
 
 
@@ -61,12 +64,16 @@ def doubt_chunk(chunk: Trace, file: Path) -> list[Guess]:
 def _gather(log: Trace, file: Path | None = None) -> Evidence | None:
     if clock := log.get(physical_clock(log)):
         return Evidence(trace=log, times=clock, written=partial(_quote_line, log, file))
-    names = [name for name in log.columns if _may_hold_times(log, name)]
+    names = _name_time_columns(log)
     has_unread_text = file and _may_have_unread_times(log, file)
     if not names and not has_unread_text:
         return None
     evidence = find_in_columns(log, names)
     return find_in_lines(log, file) if evidence is None and file and has_unread_text else evidence
+
+
+def _name_time_columns(log: Trace) -> list[str]:
+    return [name for name in log.columns if _may_hold_times(log, name)]
 
 
 def _may_hold_times(log: Trace, name: str) -> bool:

@@ -12,6 +12,7 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.memory import shared
 from tracekit.base.spelling import letters_of
+from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.open.text import HEAD, head_of, read_start, read_text
 from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
@@ -27,9 +28,12 @@ from tracekit.inputs.parse.times.finding import (
 )
 from tracekit.inputs.parse.times.looks import COLUMNS, NAME
 from tracekit.inputs.parse.times.rollovers import DAY, MAX_UPTIME
+from tracekit.inputs.parse.times.spellings import find_dates, guess_dates, rank_orders
+from tracekit.inputs.parse.times.zones import with_offsets
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.order.precedence.evidence import Evidence, Trust, measure_precision
+from tracekit.order.precedence.reordering import with_statement
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.provenance.accounts import BY_CELLS
@@ -42,6 +46,24 @@ lazy from tracekit.inputs.read.records.roles import list_times, unit_of
 PLACES = {"line", "index"}
 DATA = ("key", "value", "txn", "peer")
 """The fields of the schema that hold a line's own text, but never its time."""
+
+
+def with_date_order(log: Trace, names: Sequence[str]) -> Trace:
+    """Chooses the order of day and month in the columns that are named as times."""
+    columns = (log.get(name) for name in names if letters_of(name) in map(letters_of, COLUMNS))
+    texts = (column.texts for column in columns if column and column.texts is not None)
+    dates = {text for own in texts for text in find_dates(Values(np.zeros(0, np.int32), own))}
+    if not dates:
+        return log
+    orders = rank_orders(dates)
+    rereads = {order: partial(_declare_order, log, order) for order in orders}
+    guess = guess_dates(dates, rereads, "write the dates as YYYY-MM-DD", matters=len(dates) > 1)
+    return with_statement(_declare_order(log, orders[0]), guess)
+
+
+def _declare_order(log: Trace, order: str) -> Trace:
+    note = Statement(Assumed.READER, f"date order: {order}", date_order=order, obvious=True)
+    return with_statement(log, note)
 
 
 def find_in_columns(log: Trace, names: Sequence[str]) -> Evidence | None:
@@ -219,7 +241,9 @@ def quote(texts: pa.Array, row: int) -> str:
 
 def _read(log: Trace, written: Values, unit: str | None, texts: pa.Array) -> Evidence | None:
     cite = partial(quote, texts)
-    times = parse_times(written, unit)
+    order = next(filter(None, (facts_of(one).get("date_order") for one in log.inferred)), None)
+    in_utc = with_offsets(written)
+    times = in_utc and parse_times(in_utc, unit, order=order)
     if times and times.reads_all(written):
         column = Column(times.continued(), None if written.present.all() else written.present)
         return Evidence(

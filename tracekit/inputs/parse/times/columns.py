@@ -12,8 +12,8 @@ from tracekit.base.immutable import immutable
 from tracekit.inputs.parse.numbers import shortened_example
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.times.dates import UNITS, nanoseconds, resolution, zones_of
-from tracekit.inputs.parse.times.rollovers import DAY, period_of
-from tracekit.inputs.parse.times.spellings import unit_of_times
+from tracekit.inputs.parse.times.rollovers import period_of
+from tracekit.inputs.parse.times.spellings import best_order, find_dates, unit_of_times
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.trace.columns import Column, matching, numbers_of
 
@@ -46,7 +46,8 @@ class Times:
     @property
     def axis(self) -> str:
         """Times can be compared only if this is equal."""
-        if "%Y" in self.unit and "%b" in self.unit:  # Such a date is as clear as one in ISO 8601.
+        has_unknown_zone = re.search(r" [A-Z]{2,}", self.unit)
+        if "%y" in self.unit.lower() and not has_unknown_zone:
             return "iso"
         return "a number" if UNITS.get(self.unit) else self.unit
 
@@ -71,22 +72,26 @@ class Times:
         return replace(self, ns=self.ns.take(rows))
 
 
-def parse_times(written: Values, unit: str | None = None, zone: int | None = None) -> Times | None:
-    """Converts values to times. Returns None if they have no unit and no known spelling."""
+def parse_times(
+    written: Values, unit: str | None = None, zone: int | None = None, order: str | None = None
+) -> Times | None:
+    """Converts values to times. Returns None if they have no unit and no known spelling.
+
+    order: that of dates such as 05/03/2026. By default, the one that fits the column best.
+    """
+    order = order or best_order(find_dates(written))
     sample = Values(written.codes, written.distinct[:SAMPLE]).labels
     has_odd_fraction = any(re.search(r"[T ]\d\d:\d\d:\d\d:\d", text) for text in sample)
-    unit = unit or unit_of_times(sample)
+    unit = unit or unit_of_times(sample, order)
     if unit in UNITS and not has_odd_fraction:
         return _convert(written, unit, zone)
     if not written.is_text:
         return None
     if sample and re.match(_WITH_UNIT, sample[0]) and matching(written.distinct, _WITH_UNIT).all():
         return _convert(written, "s", zone)
-    times = _parse_by_seconds(written, zone)
-    if times is None or not _has_needless_date(times):
-        return times
-    clocks = pc.replace_substring_regex(written.distinct, r"^\d+\D\d+\D\d+\D+", "")
-    return _parse_by_seconds(with_strings(written, clocks), zone)
+    if unit and "%" in unit and "%S" not in unit:
+        return _convert(written, unit, zone)
+    return _parse_by_seconds(written, zone, order)
 
 
 def parse_stamps(stamps: pa.Array) -> Times | None:
@@ -97,12 +102,6 @@ def parse_stamps(stamps: pa.Array) -> Times | None:
     written = Values.of_bulk(stamps.cast(pa.string()))
     times = parse_times(written) or parse_times(written, "s")
     return times if times and times.ns.present.all() else None
-
-
-def _has_needless_date(times: Times) -> bool:
-    """Nothing shows which number in 05/03/26 is the year, and a short log does not need to know."""
-    is_ambiguous = "%y" in times.unit and "%m" in times.unit
-    return is_ambiguous and np.ptp(numbers_of(times.ns.distinct)) < DAY // 2
 
 
 def rank_times(written: Values) -> Column | None:
@@ -134,7 +133,7 @@ def _convert(written: Values, unit: str, zone: int | None) -> Times:
     return Times(ns, unit, step, zones_of(written, unit), shortened_example(written.distinct))
 
 
-def _parse_by_seconds(written: Values, zone: int | None) -> Times | None:
+def _parse_by_seconds(written: Values, zone: int | None, order: str | None) -> Times | None:
     """Converts each distinct second once, and adds the fractions.
 
     Some libraries leave out a fraction of zero.
@@ -149,7 +148,7 @@ def _parse_by_seconds(written: Values, zone: int | None) -> Times | None:
     seconds = with_strings(written, pc.binary_join_element_wise(head, tail, ""))
     padded = pc.replace_substring_regex(seconds.distinct, r"(^|[T ])(\d:)", r"\10\2")
     seconds = with_strings(seconds, pc.replace_substring_regex(padded, r"\.([Mm])\.?$", r"\1"))
-    unit = unit_of_times(seconds.labels[:: len(seconds.labels) // SAMPLE + 1])
+    unit = unit_of_times(seconds.labels[:: len(seconds.labels) // SAMPLE + 1], order)
     if unit is None:
         return None
     # After a colon comes a count of milliseconds, which may lack its leading zeros.

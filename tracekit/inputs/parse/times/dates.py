@@ -64,10 +64,11 @@ _ISO = re.compile(
     (?: (?P<month>\d\d) \2 (?P<day>\d\d) | W (?P<week>\d\d) (?: \2 (?P<weekday>\d) )? )
     (?: (?: \D | [\x80-\xff]{2,3} )  # any one character, usually T or a space
         (?P<hour>\d\d) (?: (:?) (?P<minute>\d\d) (?: \8 (?P<second>\d\d) (?: [.,] (?P<fraction>\d{1,9}) \d*+ )? )? )?
-        (?: \ ? (?: Z | UTC | GMT |
+        (?: \ ? (?: Z | UTC | GMT | (?(second) (?: %b ) | (?!) ) |  # `zones` reads such a name
             [+-] (?P<zone_hour>\d\d) (?: :? (?P<zone_minute>\d\d) (?: :? (?P<zone_second>\d\d) )? )?
             (?: \ [A-Z]{3,5} )? (?: \ m=[+-][\d.]+ )? ) )?  # Go adds the zone's name and a monotonic reading
-    )? \s*""",
+    )? \s*"""
+    % ZONE_NAME.encode(),
     re.VERBOSE,
 )
 _WITH_EXPONENT = re.compile(r"^[-+]?\d+(?:\.\d*)?[eE][-+]?\d{1,3}(?!\d)")

@@ -32,6 +32,7 @@ DATES = (
     rf"{CLOCK}(?:{_MERIDIEM})?",
 )
 """Each matches a family of spellings. If two match a line, the earlier one has more of its time."""
+DATE_ORDERS = {"mdy": "month/day/year", "dmy": "day/month/year", "ymd": "year/month/day"}
 ZONE_HOURS = {
     "UTC": 0, "GMT": 0, "WET": 0, "WEST": 1, "CET": 1, "CEST": 2, "MEZ": 1, "MESZ": 2, "EET": 2,
     "EEST": 3, "MSK": 3, "WAT": 1, "SAST": 2, "EAT": 3, "IDT": 3, "PKT": 5, "ICT": 7, "WIB": 7,

@@ -5,11 +5,13 @@ from collections.abc import Callable, Iterable
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
 from tracekit.inputs.parse.regex.captures import extract_groups
+from tracekit.inputs.parse.times.dates import zone_offset
 from tracekit.inputs.parse.times.looks import CLOCK, ZONE_HOURS, ZONE_NAME
 from tracekit.inputs.parse.times.rollovers import HOUR
 from tracekit.inputs.parse.values import Values
@@ -19,6 +21,7 @@ from tracekit.trace.provenance.guesses import Alternative, Guess
 SAMPLE = 50
 _BEFORE_NAME = rf"{CLOCK}(?: ?[AaPp][Mm])? \(?"
 _NAME = rf"(?P<zone>(?:UTC|GMT)[+-]\d\d?(?::?\d\d)?|{ZONE_NAME})\b"
+_NAME_BUT_UTC = rf" (?:{ZONE_NAME.removeprefix('UTC|')})$"
 
 
 def find_zone_names(
@@ -59,6 +62,21 @@ def offset_of(name: str) -> int | None:
         offset = int(parts[2]) * HOUR + int(parts[3] or 0) * HOUR // 60
         return -offset if parts[1] == "-" else offset
     return round(ZONE_HOURS[name] * HOUR) if name in ZONE_HOURS else None
+
+
+def with_offsets(written: Values) -> Values | None:
+    """Replaces the names that end some times by offsets. Returns None if they cannot be compared."""
+    texts = written.distinct
+    if not written.is_text or not matching(texts, _NAME_BUT_UTC).any():
+        return written
+    names = extract_groups(texts, rf"{_BEFORE_NAME}{_NAME}$").flatten()[0].unique().to_pylist()
+    for name in filter(None, names):
+        offset = offset_of(name)
+        if offset is None:
+            return written if len(names) == 1 else None
+        ending = rf"({_BEFORE_NAME}){re.escape(name)}$"
+        texts = pc.replace_substring_regex(texts, ending, rf"\1{zone_offset(offset)}")
+    return Values(written.codes, texts)
 
 
 def doubt_one_zone(names: Iterable[str]) -> Guess:

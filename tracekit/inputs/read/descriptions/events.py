@@ -12,7 +12,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by
-from tracekit.base.words import shorten
+from tracekit.base.words import listed, shorten
 from tracekit.english.absence import PRINTED_NIL
 from tracekit.english.outcomes import Meaning
 from tracekit.history.intervals import READS
@@ -25,6 +25,7 @@ from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, scatter
 from tracekit.inputs.read.descriptions.outcomes import label_outcomes
+from tracekit.inputs.read.descriptions.times import TimeParser
 from tracekit.inputs.read.language.arithmetic import split_ranges
 from tracekit.inputs.read.language.description import (
     INSTANCES,
@@ -85,12 +86,12 @@ class Translator:
         log: DescribedLog,
         description: Description,
         line_times: Times | None,
-        zone: int | None,
+        parser: TimeParser,
     ) -> None:
         self.log = log
         self.description = description
         self.line_times = line_times
-        self.zone = zone
+        self.parser = parser
         self.times: dict[str, list[Times]] = {}
 
     def translate(self, batches: Sequence[Batch]) -> Events:
@@ -161,13 +162,13 @@ class Translator:
         has_several_peers = "peer" in columns and matching(columns["peer"].distinct, ",").any()
         if has_several_peers and constants["kind"] == "send":
             return events.for_each("peer")
-        listed = batch.clause.list_column
-        if listed == "peer" and has_several_peers:
+        repeated = batch.clause.list_column
+        if repeated == "peer" and has_several_peers:
             is_address = matching(batch.fields["peer"].distinct, HOST_AND_PORT).any()
-            return events if is_address else events.for_each(listed)
-        if listed == "dht.position" and matching(columns[listed].distinct, r"[\s,\[{(]").any():
-            positions = columns[listed].map(_list_positions)
-            return replace(events, columns=columns | {listed: positions}).for_each(listed)
+            return events if is_address else events.for_each(repeated)
+        if repeated == "dht.position" and matching(columns[repeated].distinct, r"[\s,\[{(]").any():
+            positions = columns[repeated].map(_list_positions)
+            return replace(events, columns=columns | {repeated: positions}).for_each(repeated)
         return events
 
     def _explain_time(self, batch: Batch, columns: Mapping[str, Values]) -> TimeIs | None:
@@ -250,32 +251,29 @@ class Translator:
         if not written.present.any():
             return written
         role, _, unit = field.partition("_")
-        times = parse_times(written, unit or None, self.zone)
+        times = self.parser.parse(written, unit or None)
         advice = f"a number needs a unit: write {role}_s, {role}_ms, {role}_us or {role}_ns"
         advice += f"\nfor a spreadsheet's serial dates, write {role}_days"
         if role == "time":
             advice += "\na logical time is `lamport`; to leave a value out, write {}"
         is_read = times.ns.present if times else np.zeros(len(written), np.bool_)
-        self._refuse(
-            batch,
-            field,
-            written.present & ~is_read,
-            "a time with a known unit",
-            NARROW if unit else advice,
-        )
+        expected = "a time with a known unit"
+        if times and "%" in times.unit:
+            expected = f"a valid time in the format of the others, {times.unit}"
+            advice = "correct the line, or put it in a file of its own"
+        self._refuse(batch, field, written.present & ~is_read, expected, NARROW if unit else advice)
         assert times is not None, "some value was read"
         return self._note_times(batch, column, times)
 
     def _note_times(self, batch: Batch, column: str, times: Times) -> Values:
         self.times.setdefault(column, []).append(times)
-        if (
-            len({other.axis for name in ("time_ns", "start") for other in self.times.get(name, ())})
-            > 1
-        ):
-            advice = "mark times of the same kind in every template, or in none"
-            raise self.log.misfit(
-                batch.rows[0], "the events have times of different kinds", batch.line.at, advice
+        axes = {other.axis for name in ("time_ns", "start") for other in self.times.get(name, ())}
+        if len(axes) > 1:
+            summary = f"the events have times of different kinds: {listed(sorted(axes))}"
+            advice = (
+                "mark times of the same kind in every template, and write rare zones as offsets"
             )
+            raise self.log.misfit(batch.rows[0], summary, batch.line.at, advice)
         return times.ns
 
     def _refuse(self, batch: Batch, field: str, is_wrong: Bool, expected: str, advice: str) -> None:

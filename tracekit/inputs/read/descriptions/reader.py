@@ -45,7 +45,7 @@ from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.descriptions.runs.logged_tests import LoggedTests
 from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.runs.traces import build_run
-from tracekit.inputs.read.descriptions.times import find_line_times
+from tracekit.inputs.read.descriptions.times import TimeParser, find_line_times
 from tracekit.inputs.read.descriptions.unread.clients import doubt_one_client
 from tracekit.inputs.read.descriptions.unread.fields import UnreadFields
 from tracekit.inputs.read.descriptions.unread.results import doubt_results
@@ -130,8 +130,9 @@ class _MatchedLog:
 
         self.fields = Fields(log, description, matches, columns, mapping.layout.by_cells)
         self.batches = list(self.fields.batches(matches))
-        line_times = find_line_times(columns, description, matches, self.batches, mapping.zone)
-        self.translator = Translator(log, description, line_times, mapping.zone)
+        parser = TimeParser(log, self.batches, mapping)
+        line_times = find_line_times(columns, description, matches, self.batches, parser)
+        self.translator = Translator(log, description, line_times, parser)
         self.empty_cells = EmptyCells(log, description)
 
     def read(self, reread: Reread, starts: Int64 | None) -> list[Trace]:
@@ -221,7 +222,7 @@ class _MatchedLog:
     def _report_mistakes(self) -> None:
         """Raises an error that names a value that is not a number, and notes unread placeholders."""
         mistyped = list(self.fields.batches(self.leftovers.mistyped))
-        Translator(self.log, self.description, None, self.mapping.zone).translate(mistyped)
+        Translator(self.log, self.description, None, self.translator.parser).translate(mistyped)
         self.ledger.notes += describe_unread(self.description)
 
     def _collect_guesses(

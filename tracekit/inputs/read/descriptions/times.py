@@ -6,7 +6,9 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, unique
+from tracekit.inputs.parse.numbers import EITHER_MARK, may_have_separators, notation_of
 from tracekit.inputs.parse.times.columns import SAMPLE, Times, parse_times
+from tracekit.inputs.parse.times.dates import as_typed
 from tracekit.inputs.parse.times.finding import (
     TIMESTAMP,
     as_word,
@@ -16,12 +18,14 @@ from tracekit.inputs.parse.times.finding import (
     find_spelling,
 )
 from tracekit.inputs.parse.times.looks import COLUMNS, FIELDS
+from tracekit.inputs.parse.times.spellings import best_order, find_dates
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import DescribedLog, scatter
 from tracekit.inputs.read.descriptions.matching.lines import Matches
-from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.language.description import TIME_FIELD, Description
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.records.roles import list_times, names_own_time, unit_of
 from tracekit.trace.columns import matching
 
@@ -29,12 +33,42 @@ PROGRESS_MARKS = r"^[.FEsx]+\d{4}-"
 """Matches a time behind the letter that pytest or unittest prints for the test before."""
 
 
+class TimeParser:
+    """Reads all times of a log in one way, whichever template or column they are in.
+
+    Attributes
+    ----------
+    dates: those that do not name the order of their day and month.
+    notation: how numbers are written, if that matters.
+    """
+
+    def __init__(self, log: DescribedLog, batches: Sequence[Batch], mapping: MappingFile) -> None:
+        self.mapping = mapping
+        self.dates = set(log.scope.memory.get("dates", ()))
+        usual = EITHER_MARK if log.records and log.records.delimiter == ";" else None
+        numbers = []
+        for batch in batches:
+            for field in filter(TIME_FIELD.fullmatch, batch.fields):
+                values = batch.fields[field]
+                if field in ("time", "start"):
+                    self.dates |= find_dates(values)
+                elif values.is_text and may_have_separators(values.distinct, usual):
+                    numbers.append(values.distinct.cast(pa.string()))
+        self.notation = notation_of(pa.concat_arrays(numbers), usual) if numbers else None
+
+    def parse(self, written: Values, unit: str | None) -> Times | None:
+        """Does what `parse_times` does."""
+        order = self.mapping.date_order or best_order(self.dates)
+        written = as_typed(written, self.notation) if self.notation else written
+        return parse_times(written, unit, self.mapping.zone, order)
+
+
 def find_line_times(
     columns: Columns,
     description: Description,
     matches: Sequence[Matches],
     batches: Sequence[Batch],
-    zone: int | None,
+    parser: TimeParser,
 ) -> Times | None:
     """Returns the time of each row, unless all events give their own.
 
@@ -51,11 +85,12 @@ def find_line_times(
             written = log.carry_down(written)
         elif log.scope.is_chunked:
             log.carry_down(written)
-        if not len(written.distinct) or (parsed := parse_times(written, unit, zone)) is None:
+        parser.dates |= find_dates(written)
+        if not len(written.distinct) or (parsed := parser.parse(written, unit)) is None:
             continue
         unread = rows[(written.present & ~parsed.ns.present)[rows]]
         if len(unread) and matching(log.texts_at(unread), PROGRESS_MARKS).all():
-            return parse_times(written.map(lambda time: time.lstrip(".FEsx")), unit, zone)
+            return parser.parse(written.map(lambda time: time.lstrip(".FEsx")), unit)
         if len(unread):
             summary = "the line's time is invalid, or is not spelled like the others"
             raise log.misfit(

@@ -251,6 +251,7 @@ class MappingFile:
     drafted: whether tracekit drafted the mapping, and nobody has confirmed it.
     harmless: the shapes of lines that do not matter if they are not understood.
     date, zone: the day of the first line and the UTC offset in ns, for times that lack them.
+    date_order: that of dates such as 05/03/2026, where no `unit` gives it.
     in_order: whether the lines are in time order. sequential: whether a process makes one call at a
         time. Both are None unless the mapping says.
     unwrap: whether the mapping is for the lines without their wrapper, such as Docker's. If None,
@@ -276,6 +277,7 @@ class MappingFile:
     other_readings: tuple[OtherReading, ...] = ()
     date: datetime.date | None = None
     zone: int | None = None
+    date_order: str | None = None
     in_order: bool | None = None
     sequential: bool | None = None
     unwrap: bool | None = None

@@ -16,6 +16,7 @@ from tracekit.base.spelling import near_miss
 from tracekit.base.statements import worded
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.times.dates import parse_zone
+from tracekit.inputs.parse.times.looks import DATE_ORDERS
 from tracekit.inputs.read.language.layout_parser import parse_layout
 from tracekit.inputs.read.language.mapping import (
     MARK,
@@ -44,11 +45,13 @@ from tracekit.vocabulary.span import SPAN_ID
 if TYPE_CHECKING:
     from tracekit.inputs.read.language.line import Line
 
-TOP = ("absent", "corrections", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order",
-       "label", "lines", "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run",
-       "sequential", "servers", "spans", "suspect", "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
+TOP = ("absent", "corrections", "csv", "date", "date_order", "decimal", "drafted", "encoding", "event",
+       "ignore", "in_order", "label", "lines", "one_recorder", "only", "operation", "otherwise", "patterns",
+       "recognise", "run", "sequential", "servers", "spans", "suspect", "templates", "tests", "text",
+       "unwrap", "zone")  # fmt: skip
 WITH_LINES = (
     "date",
+    "date_order",
     "drafted",
     "encoding",
     "in_order",
@@ -205,6 +208,7 @@ def _parse_tables(file: MappingText, raw: dict[str, Any]) -> MappingFile:
         other_readings=tuple(other_readings),
         date=_parse_date(file, raw.get("date")),
         zone=_parse_zone(file, raw.get("zone")),
+        date_order=_parse_date_order(file, raw.get("date_order")),
         in_order=file.flag("in_order", raw),
         sequential=file.flag("sequential", raw),
         harmless=harmless,
@@ -384,6 +388,12 @@ def _parse_date(file: MappingText, value: Any) -> datetime.date | None:
         if 1900 <= (day := datetime.date.fromisoformat(value)).year <= 2100:
             return day
     raise file.invalid("date", value, 'a day, such as "2026-03-01"')
+
+
+def _parse_date_order(file: MappingText, value: Any) -> str | None:
+    if value is not None and str(value) not in DATE_ORDERS:
+        raise file.invalid("date_order", value, '"dmy", "mdy" or "ymd"')
+    return value and str(value)
 
 
 def _parse_zone(file: MappingText, value: Any) -> int | None:

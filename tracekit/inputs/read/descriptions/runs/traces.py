@@ -35,7 +35,7 @@ from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.mappings.events.building import build_trace
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.events.from_rows import Events
-from tracekit.inputs.read.mappings.events.timing import Timeline
+from tracekit.inputs.read.mappings.events.timing import Timeline, guess_date_order
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.records import as_strings
 from tracekit.inputs.read.tables.table import LogTable
@@ -70,6 +70,7 @@ def build_run(
     description = translator.description
     run = _declare(events, description, guesses, number)
     guesses.add_choices_of_draft()
+    guess_date_order(translator.parser.dates, guesses)
     guesses.mapping = replace(guesses.mapping, events=(_time_sources(translator.times),))
     events = _with_processes(take_process_from_call(events, log), log)
     if "raft.term" in description.evidence and not log.scope.is_chunked:

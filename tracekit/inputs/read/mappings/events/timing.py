@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
-from functools import reduce
+from functools import partial, reduce
 
 import numpy as np
 import pyarrow as pa
@@ -32,6 +32,7 @@ from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
+lazy from tracekit.inputs.parse.times.spellings import guess_dates, rank_orders
 
 INSTANTS = ("start", "end", "time_ns")
 UNIT_IN_NAME = re.compile(
@@ -199,6 +200,21 @@ def without_formula_errors(ends: Values, lines: Int64, source: str, guesses: Gue
             Guess(Assumed.READER, "a call without an end is still open", "assumed", advice, [other])
         )
     return ends.only(~rows)
+
+
+def guess_date_order(dates: set[str], guesses: Guesses) -> None:
+    """Records the order in which a log's dates were read. Other logs of its run may overrule it."""
+    mapping = guesses.mapping
+    if not dates or mapping.date_order:
+        return
+    orders = rank_orders(dates)
+    scope = guesses.scope
+    scope.memory["dates"] = sorted(dates)
+    if scope.memory.setdefault("date_order", orders[0]) != orders[0]:
+        scope.doubts.append("the first dates were read with day and month in another order")
+    rereads = {one: partial(guesses.read, replace(mapping, date_order=one)) for one in orders}
+    declare = guesses.advise('write date_order = "{}"')
+    guesses.made.append(guess_dates(dates, rereads, declare, matters=len(dates) > 1))
 
 
 def _with_unit(source: Source, unit: str) -> str:
