@@ -130,21 +130,26 @@ def _in_one_date_order(logs: Sequence[Trace]) -> Sequence[Trace]:
         evidence = listed([f"{name} has {order}" for order, name in names.items()])
         chosen = "the logs write their dates in different orders"
         notes.append(Guess(Assumed.READER, chosen, evidence, "write all dates as YYYY-MM-DD"))
+    matters = len(dates) > 1 or bool(known)
+    return [_reorder_dates(log, orders, matters, notes) for log in logs]
 
-    def reorder(log: Trace) -> Trace:
-        guess = next((one for one in guesses_among(log.inferred) if "dates" in one.facts), None)
-        if guess is None:
-            return log
-        as_read = partial(replace, log, inferred=tuple(one for one in log.inferred if one != guess))
-        others = zip(guess.facts["orders"][1:], guess.alternatives, strict=True)
-        offered = {order: other.reread for order, other in others if other.reread}
-        rereads = {order: offered.get(order, as_read) for order in orders or guess.facts["orders"]}
-        matters = len(dates) > 1 or bool(known)
-        guess = guess_dates(guess.facts["dates"], rereads, guess.facts["advice"], matters)
-        log = rereads[guess.facts["orders"][0]]()
-        return replace(log, inferred=(*log.inferred, guess, *notes))
 
-    return list(map(reorder, logs))
+def _reorder_dates(log: Trace, orders: list[str], matters: bool, notes: list[Guess]) -> Trace:
+    """Reads a log in the first of its run's orders, and offers the others. Without any, its own."""
+    guess = next((one for one in guesses_among(log.inferred) if "dates" in one.facts), None)
+    if guess is None:
+        return log
+    as_read = partial(replace, log, inferred=tuple(one for one in log.inferred if one != guess))
+    own = guess.facts["orders"]
+    offered = dict(zip(own[1:], (other.reread for other in guess.alternatives), strict=False))
+    rereads = {order: offered.get(order, as_read) for order in orders or own}
+    reread = next(iter(rereads.values()))
+    if reread is None:  # The log was stored, or read in pieces, so its order stays a guess.
+        reread = as_read
+        rereads = {own[0]: as_read} | rereads
+    guess = guess_dates(guess.facts["dates"], rereads, guess.facts["advice"], matters)
+    log = reread()
+    return replace(log, inferred=(*log.inferred, guess, *notes))
 
 
 def _on_one_calendar(logs: Sequence[Trace]) -> list[Trace]:

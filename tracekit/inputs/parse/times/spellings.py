@@ -211,7 +211,10 @@ def in_order(unit: str, order: str | None) -> str:
 
 
 def guess_dates(
-    dates: Collection[str], rereads: Mapping[str, Callable[[], Any]], declare: str, matters: bool
+    dates: Collection[str],
+    rereads: Mapping[str, Callable[[], Any] | None],
+    declare: str,
+    matters: bool,
 ) -> Guess:
     """Returns the guess that dates are in the first of some orders.
 
@@ -220,7 +223,7 @@ def guess_dates(
     matters: whether the run has several days. Otherwise every reading has the same verdicts.
     """
     order, *others = rereads
-    evidence = "no date in the run rules out another order"
+    evidence = "the dates also fit another order"
     alternatives = [
         Alternative(f"they are {DATE_ORDERS[one]}", evidence, declare.format(one), rereads[one])
         for one in others

@@ -251,7 +251,7 @@ class MappingFile:
     drafted: whether tracekit drafted the mapping, and nobody has confirmed it.
     harmless: the shapes of lines that do not matter if they are not understood.
     date, zone: the day of the first line and the UTC offset in ns, for times that lack them.
-    date_order: that of dates such as 05/03/2026, where no `unit` gives it.
+    date_order: that of dates such as 05/03/2026. It overrules that of a `unit`.
     in_order: whether the lines are in time order. sequential: whether a process makes one call at a
         time. Both are None unless the mapping says.
     unwrap: whether the mapping is for the lines without their wrapper, such as Docker's. If None,

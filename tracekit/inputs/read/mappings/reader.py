@@ -38,7 +38,7 @@ from tracekit.inputs.read.mappings.events.column_reader import (
     type_of,
 )
 from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
-from tracekit.inputs.read.mappings.events.timing import Timeline
+from tracekit.inputs.read.mappings.events.timing import Timeline, settle_drafted_dates
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import PAIRS, read_table, without_garbled
 from tracekit.inputs.read.tables.table import LogTable, Needs
@@ -212,6 +212,8 @@ def _apply(
     for source in mapping.sources:
         _require(path, mapping, source, table, guesses.scope)
     guesses.add_choices_of_draft()
+    if mapping.path == UNSAVED:
+        settle_drafted_dates(table, guesses)
     reader = ColumnReader(table, rejects, guesses)
     tables = [
         reader.calls_or_events(sources)

@@ -52,6 +52,7 @@ from tracekit.trace.columns import is_list, matching, numbers_of
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, Type
 from tracekit.vocabulary import NAMES, domain_fields
 from tracekit.vocabulary.paxos import BALLOTS
+lazy from tracekit.inputs.parse.times.spellings import in_order
 
 TIMES = ("time_ns", "true_time_ns")
 TIME_TARGETS = (*TIMES, "start", "end", "duration")
@@ -266,6 +267,8 @@ class ColumnReader:
     def convert_times(self, source: Source, values: Values) -> Values:
         target = source.target
         unit = source.unit or "ns"
+        if self.guesses and self.guesses.mapping.date_order:
+            unit = in_order(unit, self.guesses.mapping.date_order)
         if UNITS.get(unit):
             values = written_times(values, self.table, self.guesses)
         else:

@@ -32,7 +32,12 @@ from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
-lazy from tracekit.inputs.parse.times.spellings import guess_dates, rank_orders
+lazy from tracekit.inputs.parse.times.spellings import (
+    best_order,
+    find_dates,
+    guess_dates,
+    rank_orders,
+)
 
 INSTANTS = ("start", "end", "time_ns")
 UNIT_IN_NAME = re.compile(
@@ -215,6 +220,17 @@ def guess_date_order(dates: set[str], guesses: Guesses) -> None:
     rereads = {one: partial(guesses.read, replace(mapping, date_order=one)) for one in orders}
     declare = guesses.advise('write date_order = "{}"')
     guesses.made.append(guess_dates(dates, rereads, declare, matters=len(dates) > 1))
+
+
+def settle_drafted_dates(table: LogTable, guesses: Guesses) -> None:
+    """Takes the order of day and month from all dates. A draft has seen only a few of each column."""
+    mapping = guesses.mapping
+    dated = [one for one in mapping.sources if one.target in INSTANTS and "%m" in one.unit]
+    dates = {text for one in dated for path in one.paths for text in find_dates(table.column(path))}
+    if dates:
+        dates.update(guesses.scope.memory.get("dates", ()))
+        guess_date_order(dates, guesses)
+        guesses.mapping = replace(mapping, date_order=mapping.date_order or best_order(dates))
 
 
 def _with_unit(source: Source, unit: str) -> str:
