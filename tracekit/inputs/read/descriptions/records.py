@@ -25,6 +25,7 @@ from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.descriptions.reader import split_runs
 from tracekit.inputs.read.descriptions.runs.traces import build_run
+from tracekit.inputs.read.descriptions.times import TimeParser
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.read.language.mapping import Layout, MappingFile
@@ -89,8 +90,9 @@ class Records:
         """
         description = Description(mapping.lines)
         fields = Fields(self.log, description, self.matches, Columns(self.log))
-        translator = Translator(self.log, description, None, mapping.zone)
-        events = translator.translate(list(fields.batches(self.matches)))
+        batches = list(fields.batches(self.matches))
+        translator = Translator(self.log, description, None, TimeParser(self.log, batches, mapping))
+        events = translator.translate(batches)
         uses = tuple(map(self._use, self.matches))
         account = Account(
             source=self.path.name,
