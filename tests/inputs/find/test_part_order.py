@@ -1,6 +1,5 @@
-"""The order of the rows in a folder of parts, and the files of a Delta table."""
+"""The order of the rows in a folder of parts."""
 
-import json
 import random
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -148,42 +147,3 @@ def test_partitions_do_not_show_which_client_came_first() -> None:
     table = pa.Table.from_pylist(events(stale=True)).drop_columns("time_ns")
     pq.write_to_dataset(table, "run", ["process"])
     assert tracekit.analyze("run").exit_code == 3
-
-
-def save_delta(commits: dict[int, list[dict]]) -> None:
-    Path("run/_delta_log").mkdir(parents=True)
-    pq.write_table(with_times(elections(broken=True)), "run/broken run.parquet")
-    pq.write_table(with_times(elections()), "run/correct.parquet")
-    for version, actions in commits.items():
-        text = "".join(f"{json.dumps(action)}\n" for action in actions)
-        Path(f"run/_delta_log/{version:020}.json").write_text(text)
-        Path(f"run/_delta_log/{version:020}.crc").write_text("not a commit")
-
-
-BROKEN = {"path": "broken%20run.parquet"}
-CORRECT = {"path": "correct.parquet"}
-
-
-@pytest.mark.parametrize(("old", "new", "code"), [(BROKEN, CORRECT, 0), (CORRECT, BROKEN, 1)])
-def test_a_delta_table_lacks_its_removed_files(old: dict, new: dict, code: int) -> None:
-    save_delta({0: [{"add": old}], 1: [{"add": new}, {"remove": old}]})
-    assert tracekit.analyze("run").exit_code == code
-
-
-def test_a_checkpoint_replaces_the_start_of_a_delta_log() -> None:
-    save_delta({7: [{"commitInfo": {}}]})
-    checkpoint = pa.table({"add": [BROKEN, None], "remove": [None, CORRECT]})
-    pq.write_table(checkpoint, f"run/_delta_log/{7:020}.checkpoint.parquet")
-    assert tracekit.analyze("run").exit_code == 1
-
-
-@pytest.mark.parametrize("commits", [
-    {},
-    {0: [{"add": CORRECT | {"deletionVector": {"cardinality": 1}}}]},
-    {0: [{"add": "correct.parquet"}]},
-    {7: [{"add": CORRECT}]},
-])  # fmt: skip
-def test_a_delta_log_that_cannot_be_followed_is_refused(commits: dict) -> None:
-    save_delta(commits)
-    code, output = run("analyze run")
-    assert code == 2 and "deltalake.DeltaTable('run')" in output

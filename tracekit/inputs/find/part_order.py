@@ -5,7 +5,7 @@ only if it has no other role, and otherwise a time interleaves the parts without
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -14,6 +14,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, combine_codes, order_by, unique
+from tracekit.base.immutable import immutable
 from tracekit.base.spelling import letters_of
 from tracekit.base.statements import Assumed
 from tracekit.inputs.open.memory_files import Origin
@@ -38,8 +39,26 @@ SHUFFLED = re.compile(r".+/data_\d+\.parquet")
 ADVICE = "add a `seq` column that numbers each process's rows"
 
 
-def order_rows(table: pa.Table, origin: Origin, roles: dict[str, str]) -> tuple[pa.Table, Origin]:
-    """Returns the concatenated parts in their best order, with the origin of each row."""
+@immutable
+class RewrittenOrigin(Origin):
+    """The origin of rows of which some were copied to other parts, in any order.
+
+    rewritten: the numbers of those parts.
+    """
+
+    rewritten: Sequence[int] = ()
+
+
+def order_rows(
+    table: pa.Table, origin: Origin, roles: dict[str, str], rewritten: Collection[str] = ()
+) -> tuple[pa.Table, Origin]:
+    """Returns the concatenated parts in their best order, with the origin of each row.
+
+    rewritten: the names of the parts whose own order proves nothing.
+    """
+    if rewritten:
+        numbers = [number for number, name in enumerate(origin.names) if name in rewritten]
+        origin = RewrittenOrigin(**vars(origin), rewritten=numbers)
     records = read_arrow_records(table, (), origin.title)
     process = next((name for name in roles if roles[name] == "process"), find_process(records))
     processes = records.cells(process or "").codes
@@ -62,9 +81,9 @@ def order_rows(table: pa.Table, origin: Origin, roles: dict[str, str]) -> tuple[
             column, ranks, can_sort = name, counts, True
             break
 
-    can_sort |= bool(column and SHUFFLED.match(origin.names[0]))
+    can_sort |= bool(column and (rewritten or SHUFFLED.match(origin.names[0])))
     needs_sorting = can_sort and _falls(ranks, processes)
-    if not needs_sorting and not _number_writes(origin.names).any():
+    if not needs_sorting and not rewritten and not _number_writes(origin.names).any():
         return table, origin
     order = order_by(ranks) if can_sort else np.arange(len(table))
     note = f"the rows of all parts are ordered by `{column}`" if can_sort else ""
@@ -113,6 +132,9 @@ def without_false_order(trace: Trace, origin: Origin, ranks: Int64) -> Trace:
     may_be_shuffled = ranks.max() < 0 or _falls(origin.lines, origin.files)
     if may_be_shuffled and SHUFFLED.match(origin.names[0]):
         sources = np.arange(len(ranks))
+    if isinstance(origin, RewrittenOrigin):  # Each of those rows is like a part of its own.
+        is_copy = np.isin(origin.files, origin.rewritten)
+        sources = np.where(is_copy, len(origin.names) + np.arange(len(ranks)), sources)
 
     trace = in_every_reading(without_line_order, trace)
     if rests_on_row_order(trace) and (np.diff(ranks) <= 0).any():

@@ -12,7 +12,7 @@ from tracekit.base.globs import find_matches, has_wildcard
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.find.archives import opened
 from tracekit.inputs.find.samples import find_sample
-from tracekit.inputs.find.table_parts import NEVER_RECORDINGS, parts_of
+from tracekit.inputs.find.table_parts import NEVER_RECORDINGS, is_delta_table, parts_of
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.recognize.catalog import format_of_folder
 from tracekit.trace.files.storage import VirtualPath, as_path, identify, is_remote
@@ -177,7 +177,7 @@ def _walk(folder: Path, seen: set[str], errors: dict[str, TracekitError]) -> Ite
             "TK343", "cannot list the folder", at=str(folder), found=error.strerror
         ) from None
 
-    if format_of_folder(folder) or parts_of(folder):
+    if format_of_folder(folder) or is_delta_table(folder) or parts_of(folder):
         yield folder
         return
     if not is_named and any(entry.name == KEPT_LOGS for entry in entries):

@@ -1,9 +1,7 @@
 """Finds the Parquet files that are the parts of one table, and presents them as one file."""
 
-import json
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from urllib.parse import unquote
@@ -23,6 +21,7 @@ from tracekit.trace.provenance.accounts import Account, Shape
 from tracekit.trace.provenance.guesses import ANY_FIELD, in_every_reading
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.find.delta_tables import list_delta_files
 lazy from tracekit.inputs.find.part_order import find_roles, order_rows
 
 NEVER_RECORDINGS = {
@@ -50,9 +49,12 @@ NO_VALUE = ("__HIVE_DEFAULT_PARTITION__", "NULL")
 
 
 def parts_of(folder: Path) -> list[Path]:
-    """Returns the files of a folder if they are the parts of one table, and otherwise nothing."""
-    if (folder / "_delta_log").is_dir():
-        return _follow_delta_log(folder)
+    """Returns the files of a folder if they are the parts of one table, and otherwise nothing.
+
+    A Delta table has none if its files cannot be read as they are, without its log.
+    """
+    if is_delta_table(folder):
+        return _plain_delta_parts(folder)
     parts = []
     for part in _parts(folder, partitioned=False):
         if part is None:
@@ -69,22 +71,16 @@ def parts_of(folder: Path) -> list[Path]:
     return [] if are_runs else parts
 
 
-def _follow_delta_log(folder: Path) -> list[Path]:
-    """Returns the files that a Delta table has added and not removed, or raises TK201."""
-    log = sorted((folder / "_delta_log").iterdir())
-    commits = [file for file in log if re.fullmatch(r"\d+\.json", file.name)]
-    checkpoints = [file for file in log if file.name.endswith(".checkpoint.parquet")]
-    with suppress(ValueError, LookupError, TypeError, AttributeError):  # The log is damaged.
-        actions = read_table(checkpoints[-1]).to_pylist() if int(commits[0].stem) else []
-        actions += [json.loads(line) for file in commits for line in file.read_bytes().splitlines()]
-        last = {(one.get("add") or one.get("remove") or {}).get("path"): one for one in actions}
-        added = [action["add"] for action in last.values() if action.get("add")]
-        hides_rows = any(one.get("deletionVector") or one.get("sidecar") for one in added + actions)
-        if added and not hides_rows:
-            return [folder / unquote(file["path"]) for file in added]
-    frame = f"deltalake.DeltaTable({str(folder)!r}).to_pandas(engine='datafusion')"
-    advice = f"export it in order, as in {frame}.sort_values('time').to_parquet('run.parquet')"
-    raise TracekitError("TK201", "cannot follow the Delta log", at=str(folder), help=advice)
+def is_delta_table(folder: Path) -> bool:
+    """Whether a log says which of a folder's files belong to its table."""
+    return (folder / "_delta_log").is_dir()
+
+
+def _plain_delta_parts(folder: Path) -> list[Path]:
+    files = list_delta_files(folder)
+    parts = [folder / name for name in files.names]
+    are_named = all(_partitions(part, folder).keys() == files.partitions.keys() for part in parts)
+    return parts if are_named and not (files.kept or files.rewritten or files.columns) else []
 
 
 def _parts(folder: Path, partitioned: bool) -> Iterator[Path | None]:
@@ -144,6 +140,8 @@ def _partitions(part: Path, folder: Path) -> dict[str, str | None]:
 
 def as_file(path: Path, choices: Sequence[Choice] = ()) -> Path:
     """Returns a folder of parts as one file, and anything else as it is."""
+    if path.is_dir() and is_delta_table(path):
+        return _delta_as_file(path, choices)
     parts = parts_of(path) if path.is_dir() else []
     return as_one_file(path, path, parts, choices) if parts else path
 
@@ -152,8 +150,38 @@ def as_one_file(
     path: Path, folder: Path, parts: Sequence[Path], choices: Sequence[Choice] = ()
 ) -> MemoryPath:
     """Puts the parts in a folder together. Only the files of a rotated log are surely in order."""
-    tables = [read_table(part) for part in parts]
-    files = np.repeat(np.arange(len(parts)), [len(table) for table in tables])
+    names = [Path(*part.parts[len(folder.parts) :]).as_posix() for part in parts]
+    tables = list(map(read_table, parts))
+    table, origin = _concatenate(path, names, tables, partition_columns(parts, folder))
+    if path == folder and len(unique(origin.files)) > 1:
+        table, origin = order_rows(table, origin, find_roles(path, choices))
+    return _in_memory(path, table, origin)
+
+
+def _delta_as_file(folder: Path, choices: Sequence[Choice]) -> MemoryPath:
+    files = list_delta_files(folder)
+    tables = [read_table(folder / name) for name in files.names]
+    if files.columns:
+        for number, table in enumerate(tables):
+            stored = [name for name in table.column_names if name in files.columns]
+            tables[number] = table.select(stored).rename_columns([*map(files.columns.get, stored)])
+    table, origin = _concatenate(folder, files.names, tables, files.partitions)
+
+    is_kept = np.ones(len(table), np.bool_)
+    for name, kept in files.kept.items():
+        start = np.searchsorted(origin.files, files.names.index(name))
+        is_kept[start : start + len(kept)] = kept
+    table = table.filter(is_kept)
+    origin = replace(origin, files=origin.files[is_kept], lines=origin.lines[is_kept])
+    if len(table) and (files.rewritten or len(unique(origin.files)) > 1):
+        table, origin = order_rows(table, origin, find_roles(folder, choices), files.rewritten)
+    return _in_memory(folder, table, origin)
+
+
+def _concatenate(
+    path: Path, names: Sequence[str], tables: Sequence[pa.Table], partitions: dict[str, pa.Array]
+) -> tuple[pa.Table, Origin]:
+    files = np.repeat(np.arange(len(tables)), [len(table) for table in tables])
     rows = np.concatenate([np.arange(1, len(table) + 1) for table in tables])
     try:
         table = pa.concat_tables(tables, promote_options="permissive")
@@ -162,14 +190,13 @@ def as_one_file(
             "TK104", "the parts of the table are incompatible", at=str(path), found=str(error)
         ) from None
 
-    for key, values in partition_columns(parts, folder).items():
+    for key, values in partitions.items():
         if key not in table.column_names:
             table = table.append_column(key, values.take(files))
-    names = [Path(*part.parts[len(folder.parts) :]).as_posix() for part in parts]
-    origin = Origin(path.name, names, files, rows, unit="row")
-    if path == folder and len(unique(files)) > 1:
-        table, origin = order_rows(table, origin, find_roles(path, choices))
+    return table, Origin(path.name, names, files, rows, unit="row")
 
+
+def _in_memory(path: Path, table: pa.Table, origin: Origin) -> MemoryPath:
     buffer = pa.BufferOutputStream()
     pq.write_table(table, buffer, compression="none")
     return MemoryPath.of_file(path, buffer.getvalue().to_pybytes(), origin)
