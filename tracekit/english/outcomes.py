@@ -10,6 +10,9 @@ from functools import cache
 lazy from http import HTTPStatus  # Start-up does without it.
 
 from tracekit.base.spelling import split_words
+from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES, STATUS_NAMES
+
+_NAMES = {*RESULT_NAMES, *ERROR_NAMES, *STATUS_NAMES, "outcome", "rc", "success", "ok"}
 
 
 class Meaning(StrEnum):
@@ -189,3 +192,11 @@ def is_negated_error(text: str) -> bool:
     # All of a library's codes may have the same prefix, as in RD_KAFKA_RESP_ERR_NO_ERROR.
     other_words = re.sub(r"\berr(?:ors?)?\b", "", prefix)
     return negations > 0 and not TROUBLE.search(other_words)
+
+
+def stands_for_outcome(name: str) -> bool:
+    """Whether a name is `outcome`, or one like it."""
+    words = split_words(name)
+    if words[1:] == ["code"]:  # A status code is an outcome, but a country code is not.
+        return words[0] in (*_NAMES, "http", "return", "exit")
+    return "." not in name and not _NAMES.isdisjoint(words[-1:])

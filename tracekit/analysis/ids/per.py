@@ -15,6 +15,7 @@ from tracekit.inputs.open.wrappers.lines import concatenate
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.read.descriptions.matching import templates
 from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.language.template_parts import VALUE, translate_part
 from tracekit.trace.columns import matching, numbers_of
 
 MAX_PER_LINE = 1000
@@ -78,8 +79,8 @@ def parse_per(text: str) -> Per:
         )
 
     parts = templates.parts_of(line)
-    forms = dict.fromkeys(["id", *names], templates.VALUE)
-    body = "".join(templates.translate_part(parts, at, forms) for at in range(len(parts)))
+    forms = dict.fromkeys(["id", *names], VALUE)
+    body = "".join(translate_part(parts, at, forms) for at in range(len(parts)))
     fixed_text = "".join(part["text"] or " " for part in parts)
     hint = re.escape(max(fixed_text.split(), key=len))
     return Per(text, False, templates.with_groups(parts, forms, body).text, hint)

@@ -12,15 +12,19 @@ from tracekit.kernels.text.characters import (
     CLOSE_BRACE,
     CLOSE_BRACKET,
     COLON,
+    COMMA,
     DASH,
+    DOLLAR,
     DOT,
     EQUALS,
     NEWLINE,
     NINE,
     OPEN_BRACE,
     OPEN_BRACKET,
+    PLUS,
     QUOTE,
     SPACE,
+    UNDERSCORE,
     ZERO,
 )
 
@@ -201,6 +205,34 @@ def position_of(text: Bytes, at: int, stop: int, byte: int) -> int:
 
 
 @kernel
+def end_of_joint(text: Bytes, at: int, stop: int) -> int:
+    """The end of a character that may join the digits of a number, or `at` if there is none."""
+    if at < stop and text[at] in (COMMA, DOT, APOSTROPHE, UNDERSCORE):
+        return at + 1
+    if at + 1 < stop and text[at] == 0xC2 and text[at + 1] == 0xA0:  # a no-break space
+        return at + 2
+    is_punctuation = at + 2 < stop and text[at] == 0xE2 and text[at + 1] == 0x80
+    if is_punctuation and text[at + 2] in (0x89, 0x99, 0xAF):  # two thin spaces and an apostrophe
+        return at + 3
+    return at
+
+
+@kernel
+def end_of_number(text: Bytes, at: int, stop: int) -> int:
+    """The end of joined groups of digits, as in ``-1,250``. In ``5,2=7``, the 2 is the next key."""
+    end = at
+    group = at + 1 if at < stop and text[at] in (DASH, PLUS, DOLLAR) else at
+    while group < stop and DIGITS[text[group]]:
+        while group < stop and DIGITS[text[group]]:
+            group += 1
+        if group < stop and text[group] in (EQUALS, COLON):
+            break
+        end = group
+        group = end_of_joint(text, end, stop)
+    return end
+
+
+@kernel
 def value_at(text: Bytes, at: int, stop: int) -> tuple[int, int]:
     """The span of a value: the inside of quotes, a list or object with its brackets, or a word."""
     first = text[at] if at < stop else SPACE
@@ -214,7 +246,7 @@ def value_at(text: Bytes, at: int, stop: int) -> tuple[int, int]:
         if close < stop:
             return at, close + 1
 
-    end = at
+    end = end_of_number(text, at, stop)
     while end < stop and not ENDS_VALUE[text[end]]:
         end += 1
     return at, end
@@ -236,7 +268,7 @@ def value_after_key(text: Bytes, at: int, stop: int) -> tuple[int, int]:
         return value_at(text, begin, stop)
     if at + 1 >= stop or text[at] != SPACE or not DIGITS[text[at + 1]]:
         return -1, -1
-    end = at + 1
+    end = end_of_number(text, at + 1, stop)
     while end < stop and (WORD[text[end]] or text[end] == DOT):
         end += 1
     return at + 1, end

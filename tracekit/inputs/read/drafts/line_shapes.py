@@ -12,8 +12,7 @@ from functools import cache, cached_property
 
 from tracekit.english.lists import word_list
 from tracekit.inputs.parse.times.spellings import TIMES
-from tracekit.inputs.read.descriptions.matching.templates import BRACKETED, QUOTED
-from tracekit.inputs.read.language.line import MAX_PLACEHOLDERS, PART
+from tracekit.inputs.read.language.template_parts import BRACKETED, MAX_PLACEHOLDERS, PART, QUOTED
 
 VALUE = "{}"
 ANY_TEXT = "..."

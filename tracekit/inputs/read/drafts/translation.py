@@ -18,9 +18,9 @@ from tracekit.english.outcomes import MISSING_KEY, Meaning, find_meaning
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.times.dates import UNITS
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.language.line import PART
 from tracekit.inputs.read.language.mapping import MappingFile, Source
 from tracekit.inputs.read.language.message_templates import MEANING, Template
+from tracekit.inputs.read.language.template_parts import PART
 from tracekit.inputs.read.language.verbs import IGNORE, find_verb, short_verbs
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.rows.table import FILE, PATH, read_table

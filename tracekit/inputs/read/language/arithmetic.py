@@ -8,6 +8,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
+from tracekit.inputs.parse.numbers import without_separators
 from tracekit.inputs.parse.values import Values, with_strings
 
 THROUGH = ".."
@@ -63,5 +64,6 @@ def split_ranges(ranges: Values) -> tuple[Values, Int64]:
 def _extract_numbers(values: Values, expression: str) -> Values:
     if not values.present.any():
         return Values.absent(len(values))
-    digits = with_strings(values, pc.extract_regex(values.distinct, expression).flatten()[0])
+    groups = pc.extract_regex(without_separators(values.distinct), expression)
+    digits = with_strings(values, groups.flatten()[0])
     return Values(digits.codes, digits.distinct.cast(pa.int64()))

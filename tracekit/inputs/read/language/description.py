@@ -9,8 +9,8 @@ from functools import cached_property
 
 from tracekit.base.immutable import immutable
 from tracekit.base.spelling import near_miss, split_words
-from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES, STATUS_NAMES
-from tracekit.english.outcomes import Meaning
+from tracekit.english.labels import ERROR_NAMES, STATUS_NAMES
+from tracekit.english.outcomes import Meaning, stands_for_outcome
 from tracekit.errors import TracekitError, nearest
 from tracekit.history.intervals import READS
 from tracekit.inputs.read.language.arithmetic import RANGE_VERBS, is_range, is_sum
@@ -50,7 +50,7 @@ thing."""
 OWN_STATE = ("term", "raft.term", "token", "lamport", "vclock")
 """The fields that a header about one process sets for no other."""
 RESPONSES = ("ok", "fail", "info")
-OUTCOME_NAMES = {*RESULT_NAMES, *ERROR_NAMES, *STATUS_NAMES, "outcome", "rc", "success", "ok"}
+
 """The last words of the names that stand for `outcome`, as in ``{http_status}``."""
 
 
@@ -381,14 +381,6 @@ class Description:
             if not self.is_read(name, self.events) and (meant := near_miss(name, lacking)):
                 advice = f"write `{meant}`, or choose a less similar name"
                 raise invalid_line(f"`{clause.name}` has no field `{name}`", line.at, help=advice)
-
-
-def stands_for_outcome(name: str) -> bool:
-    """Whether a name is `outcome`, or one like it."""
-    words = split_words(name)
-    if words[1:] == ["code"]:  # A status code is an outcome, but a country code is not.
-        return words[0] in (*OUTCOME_NAMES, "http", "return", "exit")
-    return "." not in name and not OUTCOME_NAMES.isdisjoint(words[-1:])
 
 
 def own_column(name: str) -> str:

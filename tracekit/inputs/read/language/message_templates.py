@@ -18,30 +18,25 @@ from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.escape_codes import SEQUENCE
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
-from tracekit.inputs.parse.regex.expressions import MAX_LENGTH, Expression, compile_expression
+from tracekit.inputs.parse.regex.expressions import Expression, unusable
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.patterns import Pattern
+from tracekit.inputs.read.language.template_parts import (
+    BLANK,
+    EDGE,
+    ENCLOSED_VALUE,
+    LIMITS,
+    MESSAGE_PART,
+    is_too_long,
+    translate_part,
+)
 
 MEANING = "meaning"
 """The column that holds the meaning of the template that a message matches."""
 UNFITTED = "@unfitted"
 """The column that holds the messages that match no template."""
-DURATION = r"\d+(?:\.\d+)? ?(?:ns|us|µs|ms|s)\b"
-QUOTED = r""""[^"]*"|'[^']*'"""
-_NARROW_MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
-MARKS = _NARROW_MARKS + "\u3000，；＝（）［］｛｝＜＞＂＇｜＃、。"
-"""The characters that end a value, and their full-width forms."""
-WORD = rf"[^{MARKS}]*[^{MARKS}．：！？－.:!?-]"
-MORE_WORDS = rf"(?:[,，、] ?{WORD})*"
-PHRASE = rf"[^{_NARROW_MARKS}]*[^{_NARROW_MARKS}.:!?-]"
-"""Matches a value with full-width punctuation in it. It is for templates that say where it ends."""
-_VALUE = rf"{DURATION}|{QUOTED}|\[[^\]]*\]|\{{[^}}]*\}}|\([^)]*\)|<[^>]*>|{WORD}|{PHRASE}"
-_PART = re.compile(
-    r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.",
-    re.DOTALL,
-)
 _VARIABLE = "\0"
-_ASCII_WORD = PHRASE.replace("→", "")
+
 
 # Arrow compiles an expression anew on each call, which takes longer than matching a small log. A
 # draft may have hundreds of templates and reads its log many times, so their matches are kept.
@@ -125,10 +120,7 @@ def _capture(expression: Expression, texts: Iterable[str]) -> dict[str, Captures
 
 def _capture_anew(expression: Expression, texts: Sequence[str]) -> Iterator[Captures | None]:
     """Yields each string's captures without their quotes, or None."""
-    pattern = expression.text
-    if all(map(str.isascii, texts)):  # This compiles twice as fast.
-        pattern = pattern.replace(f"{WORD}|{PHRASE}", _ASCII_WORD)
-    for groups in pc.extract_regex(pa.array(texts, pa.string()), pattern).to_pylist():
+    for groups in pc.extract_regex(pa.array(texts, pa.string()), expression.text).to_pylist():
         if groups is None:
             yield None
         else:
@@ -156,38 +148,32 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
 @lru_cache(maxsize=2048)
 def _compile(text: str) -> tuple[Expression, tuple[str, ...], tuple[str, ...]]:
     """Returns a template's expression, words and fragments."""
+    parts = list(MESSAGE_PART.finditer(text))
+    slots = tuple(part["slot"] for part in parts if part["slot"])
+    if len(set(slots)) < len(slots):
+        raise unusable(text, "", "a different name for each placeholder")
+    if is_too_long(text):
+        raise unusable(text, "", LIMITS)
 
-    def translate(part: re.Match[str]) -> str:
-        if part["slot"] is not None:
-            value = {",...": f"(?:{_VALUE}){MORE_WORDS}", "...": ".+?"}.get(part["many"], _VALUE)
-            return f"(?<{part['slot']}>{value})" if part["slot"] else f"(?:{value})"
-        if part["any"]:  # never split a word: "locked ..." does not match "lockedOut"
-            if part.end() == len(text):
-                return r"(?:\W.*)?"
-            if part.start():
-                return r"\W(?:.*?\W)?"
-            return r"(?:.*?\W)?"
-        return r"\s+" if part["space"] else re.escape(part[0])
-
-    pattern = rf"\A\s*{_PART.sub(translate, text)}\s*$"
-    slots = tuple(part["slot"] for part in _PART.finditer(text) if part["slot"])
-    # A draft tries hundreds of templates, so RE2 is asked only about those that it may reject.
-    if text.isascii() and len(pattern) <= MAX_LENGTH and len(set(slots)) == len(slots):
-        expression = Expression("(?m)" + pattern.replace("(?<", "(?P<"), slots)
-    else:
-        expression = compile_expression(pattern, (), "")
-    return expression, *_fixed_parts(text)
+    forms = dict.fromkeys([*slots, ""], ENCLOSED_VALUE)
+    pieces = [translate_part(parts, position, forms) for position in range(len(parts))]
+    if parts and parts[0]["gap"]:
+        pieces[0] = f"(?:|.*?{EDGE})"
+    if parts and parts[-1]["gap"]:
+        pieces[-1] = r"(?:\W.*)?"
+    body = "".join(pieces).replace(BLANK, r"[\s\xa0]")  # A message may have line breaks.
+    return Expression(rf"(?m)\A\s*{body}\s*$", slots), *_fixed_parts(text)
 
 
 def _fixed_parts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Returns the whole words of a template, and the fragments that touch its variable parts."""
 
     def mark(part: re.Match[str]) -> str:
-        return _VARIABLE if part["slot"] is not None or part["any"] else part[0]
+        return _VARIABLE if part["slot"] is not None or part["gap"] else part[0]
 
     words = []
     fragments: list[str] = []
-    for chunk in _PART.sub(mark, text).split():
+    for chunk in MESSAGE_PART.sub(mark, text).split():
         if _VARIABLE in chunk:
             fragments += filter(None, chunk.split(_VARIABLE))
         else:

@@ -31,9 +31,10 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matches
-from tracekit.inputs.read.descriptions.matching.templates import VALUE, compile_line
+from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.language.template_parts import VALUE
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.accounts import MAX_TAILS, Tail, joint_uses
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess, guesses_among

@@ -11,19 +11,18 @@ from tracekit.base.arrays import Bool
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.descriptions.matching.templates import (
-    AMOUNT,
     NUMBER,
-    Part,
     fixed_words,
     forms_of,
     parts_of,
 )
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.language.template_parts import JOINT, Part
 
 ANY_VALUE = r"""(?:\S+|\S*[\[({][^\])}]*\S*|"[^"]*"?|\d[\d\W]+)"""
 """Matches a value, even if its end is missing."""
-ANY_NUMBER = r"\W?\d+\W?"
+ANY_NUMBER = rf"\W?\d+(?:{JOINT}\d+)*\W?"
 
 
 class Fragments:
@@ -102,7 +101,7 @@ class Fragments:
         if _is_any_text(part):
             return ".*"
         if part["slot"] is not None:
-            return ANY_NUMBER if self.forms.get(part["slot"]) in (NUMBER, AMOUNT) else ANY_VALUE
+            return ANY_NUMBER if self.forms.get(part["slot"]) == NUMBER else ANY_VALUE
         return r"\s+" if part["blank"] else rf"\x{{{ord(part[0]):x}}}"
 
     def _are_known(self, texts: pa.Array) -> Bool:

@@ -17,16 +17,14 @@ from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.templates import (
     MAX_ENDING,
     MIN_STEM,
-    VALUE,
-    Part,
     forms_of,
     parts_of,
     stem_of,
-    translate_part,
     with_groups,
 )
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.language.template_parts import VALUE, Part, translate_part
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 

@@ -13,7 +13,8 @@ from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.descriptions.matching.templates import compile_line, fixed_words
 from tracekit.inputs.read.language.description import Description
-from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
+from tracekit.inputs.read.language.line import EVERY_LINE, Line
+from tracekit.inputs.read.language.template_parts import PART
 from tracekit.inputs.read.language.verbs import DIRECTIVES, IGNORE
 from tracekit.inputs.read.tables.selectors import parse_selector
 from tracekit.trace.provenance.accounts import Account, TemplateUse

@@ -31,6 +31,7 @@ from tracekit.inputs.read.descriptions.matching.templates import (
 )
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.language.template_parts import without_joints
 from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.inputs.read.tables.selectors import Selector
@@ -39,6 +40,7 @@ from tracekit.trace.provenance.accounts import BY_CELLS
 
 _WRAPPING = np.isin(np.arange(256), list(b"\"' \t"))
 _SEPARATOR = r"^[\s\pZ\pP\pS]*$"
+_COMMA_IN_QUOTES = r'^[^"]*(?:"[^"]*"[^"]*)*"[^"]*\d,\d'
 _ENDS_VALUE = r"^[^\[({<]"
 """A bracket right behind a value may be the start of a line that has cut the value short."""
 
@@ -149,7 +151,7 @@ class Matcher:
 
         for offset in range(line.height):
             self.is_free[rows + offset] = False
-        groups = expressions.exact.extract(texts).flatten()
+        groups = self._extract(expressions.exact, texts).flatten()
         is_glued = self._match_again(line, expressions, groups)
         origins, items = self._read_lists(line, expressions, groups, is_glued)
         is_glued[origins] = False
@@ -169,6 +171,16 @@ class Matcher:
             items = [group.filter(is_whole[origins]) for group in items]
             whole = _add_items(whole, as_matches(line, rows[origins[is_whole[origins]]], items))
         return replace(whole, glued=rows[is_glued], damaged=rows[is_damaged], shared=shared)
+
+    def _extract(self, expression: Expression, texts: pa.Array) -> pa.StructArray:
+        """Returns the groups of some matches. In CSV, a comma outside of quotes ends a number."""
+        if self.log.header is None or self.log.header.delimiter != "," or not self.log.has_lines:
+            return expression.extract(texts)
+        in_cells = replace(expression, text=without_joints(expression.text, ",")).extract(texts)
+        is_joined = matching(texts, _COMMA_IN_QUOTES) | numbers_of(in_cells.is_null())
+        if not is_joined.any():
+            return in_cells
+        return pc.if_else(is_joined, expression.extract(texts), in_cells)
 
     def _keep_records(
         self, line: Line, rows: Int64, groups: Sequence[pa.Array], is_glued: Bool

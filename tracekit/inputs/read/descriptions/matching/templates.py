@@ -1,31 +1,36 @@
-"""Translates a template into regular expressions.
-
-RE2 matches them, so no template can take more than linear time.
-"""
+"""Builds the expressions that find a template anywhere in a line, with the types of its fields."""
 
 import re
 from collections.abc import Mapping
 
 from tracekit.base.immutable import immutable_value
-from tracekit.english.outcomes import PHRASES
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.times.finding import TIMESTAMP
-from tracekit.inputs.read.language.description import TIME_FIELD, Description, stands_for_outcome
-from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
-from tracekit.inputs.read.language.message_templates import (
-    DURATION,
+from tracekit.inputs.read.language.description import TIME_FIELD, Description
+from tracekit.inputs.read.language.line import EVERY_LINE, Line
+from tracekit.inputs.read.language.template_parts import (
+    BLANK,
+    BRACKETED,
+    JOINT,
     MARKS,
-    MORE_WORDS,
-    PHRASE,
-    WORD,
+    NUMERAL,
+    PART,
+    QUOTED,
+    STATE,
+    UP_TO_QUOTE,
+    VALUE,
+    VALUE_OR_NOTHING,
+    Part,
+    escape,
+    is_word,
+    translate_part,
+    up_to,
 )
 from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.building.vectors import VECTORS
-from tracekit.trace.schema import Type
 from tracekit.vocabulary import find_field
 from tracekit.vocabulary.paxos import BALLOT
 
-Part = re.Match[str]
 BEFORE = "before"
 BEHIND = "behind"
 """The groups with the text on either side of a match."""
@@ -33,37 +38,13 @@ MIN_STEM = 3
 MAX_ENDING = 2
 
 
-def _nested(opening: str, closing: str, depth: int) -> str:
-    plain = rf"[^\{opening}\{closing}\n]*"
-    inner = f"(?:{_nested(opening, closing, depth - 1)}{plain})*" if depth > 1 else ""
-    return rf"\{opening}{plain}{inner}\{closing}"
-
-
-BLANK = r"[ \t\xa0]"
-BRACKETED = "|".join(
-    [_nested("[", "]", 3), _nested("{", "}", 3), _nested("(", ")", 2), _nested("<", ">", 1)]
-)
-QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
-FULL_WIDTH_BRACKETED = r"（[^）\n]*）|［[^］\n]*］|｛[^｝\n]*｝|＜[^＞\n]*＞|＂[^＂\n]*＂"
-VALUE = f"{DURATION}|{WORD}|{QUOTED}|{BRACKETED}|{FULL_WIDTH_BRACKETED}"
-VALUE_OR_NOTHING = f"{VALUE}|$"
-UP_TO_QUOTE = r"""[^"'\\\n]*"""
-STATE = (
-    rf"[\w.#%]*(?:\(\d+\) )?(?:{_nested('{', '}', 5)}|{_nested('[', ']', 5)}|{BRACKETED})|{VALUE}"
-)
-"""Matches a replica's state, whose brackets may follow a name, as in ``map[k:v]`` or ``set()``."""
-NUMBER = r"""-?\d+(?:\.\d+)?|["'\[(<]-?\d+["'\])>]"""
-_DECIMAL = r"-?(?:\d{1,3}(?:,\d{3})+\.\d+|\d+(?:\.\d+)?(?:[eE][-+]?\d+)?)"
-AMOUNT = rf"""{_DECIMAL}|["'\[(<]{_DECIMAL}["'\])>]"""
-MEASURE = r"-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
+NUMBER = rf"""-?{NUMERAL}|["'\[(<]-?{NUMERAL}["'\])>]"""
+MEASURE = rf"-?{NUMERAL}(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
+WHOLE_BALLOT = rf"\d+(?:{JOINT}\d+)*{JOINT}\d+\b|{BALLOT}"
 VECTOR = (
     rf"[A-Za-z]*(?:{BRACKETED})|{QUOTED}|\w+[:=] ?\d+(?:[,; ] ?\w+[:=] ?\d+)+|\d+(?:[,;| \t] *\d+)*"
 )
-EDGE = r"(?:\b|[^\w\n])"
-GAP = rf"{EDGE}(?:|.*?{EDGE})"
-"""Matches any text that neither begins nor ends inside a word."""
 _IN_QUOTES = re.compile(r"""(["'])\{([^{}]+?)(?:\.\.\.)?\}\\?\1""")
-_JSON_KEY = re.compile(r'(,\s*)?"[\w@.-]+"(\s*:\s*)')
 _TAKES_REST = re.compile(r"\.\.\.$|[^,]\.\.\.\}$")
 
 
@@ -101,7 +82,7 @@ def compile_line(
     if fills_quotes:
         forms |= dict.fromkeys(find_quoted(line, description), UP_TO_QUOTE)
     untyped = {
-        name: VALUE if form in (NUMBER, AMOUNT, MEASURE, VECTOR, BALLOT) else form
+        name: VALUE if form in (NUMBER, MEASURE, VECTOR, WHOLE_BALLOT) else form
         for name, form in forms.items()
     }
     body = re.sub(r"\(\?P<_\d+>", "(?:", _translate(parts, forms)) + _end(parts, forms)
@@ -185,9 +166,9 @@ def _form_of(name: str, line: Line, description: Description) -> str:
         if field and field.unit == "ns":
             return MEASURE
         if field and field.is_ballot:
-            return BALLOT
+            return WHOLE_BALLOT
         if description.is_numeric(other, clause, name):
-            return AMOUNT if field and field.type is Type.NUMBER else NUMBER
+            return NUMBER
     for clause in line.clauses:
         if f"{{{name}}}" in " ".join(description.calculations_of(line, clause).values()):
             return NUMBER
@@ -205,7 +186,7 @@ def _start(parts: list[Part], forms: Mapping[str, str]) -> str:
     if not parts or parts[0]["many"] == "...":
         return ""
     if parts[0]["slot"] is None:
-        return _up_to(parts[0]) if parts[0]["text"] else ".*?"
+        return up_to(parts[0]) if parts[0]["text"] else ".*?"
     if forms.get(parts[0]["slot"], VALUE) not in (VALUE, STATE):
         return r"(?:.*?[^\w.\n])??"
     return rf"(?:[^{MARKS}]*[{MARKS}])*?"
@@ -215,64 +196,10 @@ def _translate(parts: list[Part], forms: Mapping[str, str]) -> str:
     return "".join(translate_part(parts, position, forms) for position in range(len(parts)))
 
 
-def translate_part(parts: list[Part], position: int, forms: Mapping[str, str]) -> str:
-    """Returns the expression for one of the parts."""
-    part = parts[position]
-    neighbors = parts[max(position - 1, 0) : position + 2]
-    if part["slot"] is not None:
-        is_last = part is parts[-1] or bool(neighbors[-1]["feed"])
-        if is_last and position and part[0] == "{...}" and neighbors[0]["slot"]:
-            return ".*"  # In `{value}{...}`, the value keeps its last letter if nothing follows.
-        return _placeholder(part, forms, is_first=position == 0, is_last=is_last)
-    if part["feed"]:
-        return rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})"
-    if part["gap"]:
-        return _gap(neighbors[0], neighbors[-1])
-    if _is_json_separator(part):
-        return "" if part["blank"] else f"{BLANK}*{_escape(part)}{BLANK}*"
-    return f"{BLANK}+" if part["blank"] else _escape(part)
-
-
-def _is_json_separator(part: Part) -> bool:
-    """Whether a part is the comma or colon beside a quoted key, or a blank around them."""
-    if '"' not in part.string:
-        return False
-    spans = (key.span(side) for key in _JSON_KEY.finditer(part.string) for side in (1, 2))
-    return any(start <= part.start() < end for start, end in spans)
-
-
-def _gap(previous: Part, following: Part) -> str:
-    gap = EDGE + _up_to(following) if following["text"] else GAP
-    may_be_empty = any(part["text"] and not _is_word(part) for part in (previous, following))
-    return f"(?:|{gap})" if may_be_empty else gap
-
-
-def _up_to(character: Part) -> str:
-    """Returns the same as ``.*?`` before a character, in a form that jumps between occurrences."""
-    others = rf"[^{_escape(character)}\n]*"
-    boundary = r"\b" if _is_word(character) else ""
-    return f"{others}(?:{_escape(character)}{others})*?{boundary}"
-
-
-def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_last: bool) -> str:
-    form = forms.get(part["slot"], VALUE)
-    if part["many"] == "..." and form != UP_TO_QUOTE:
-        form = r"\S.*" if is_last else ".+?"
-    elif part["many"] == ",...":
-        form = f"(?:{VALUE}){MORE_WORDS}"
-    elif form in (VALUE, STATE) and not is_first and not is_last:
-        form = f"{form}|{PHRASE}"
-    elif form == VALUE_OR_NOTHING and not is_last:
-        form = f"{VALUE}|{PHRASE}|"
-    elif form == VALUE and is_last and stands_for_outcome(part["slot"]):
-        form = f"{PHRASES}|{VALUE}"
-    return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
-
-
 def _end(parts: list[Part], forms: Mapping[str, str]) -> str:
-    if parts and _is_word(parts[-1]):
+    if parts and is_word(parts[-1]):
         return r"\b"
-    is_number = parts and forms.get(parts[-1]["slot"]) in (NUMBER, AMOUNT, MEASURE, VECTOR)
+    is_number = parts and forms.get(parts[-1]["slot"]) in (NUMBER, MEASURE, VECTOR)
     return r"(?:\b|\W|$)" if is_number else ""
 
 
@@ -284,37 +211,28 @@ def _fixed_text(parts: list[Part]) -> str:
     pieces = []
     for position, part in enumerate(parts):
         neighbors = parts[max(position - 1, 0) : position + 2]
-        boundary = r"\b" if any(map(_is_word, neighbors)) else ""
+        boundary = r"\b" if any(map(is_word, neighbors)) else ""
         if part["text"]:
-            pieces.append(_escape(part))
+            pieces.append(escape(part))
         elif part["blank"]:
             is_beside_value = any(other["slot"] is not None for other in neighbors)
             pieces.append(boundary if is_beside_value else f"{BLANK}*")
         elif part["gap"]:
-            left = r"\b" if _is_word(neighbors[0]) else ""
-            right = r"\b" if _is_word(neighbors[-1]) else ""
+            left = r"\b" if is_word(neighbors[0]) else ""
+            right = r"\b" if is_word(neighbors[-1]) else ""
             pieces.append(f"{left}.*{right}")
         else:
             pieces.append(r".*\n.*" if part["feed"] else ".*")
 
-    ends_in_letter = bool(parts) and _is_word(parts[-1]) and parts[-1][0].isalpha()
+    ends_in_letter = bool(parts) and is_word(parts[-1]) and parts[-1][0].isalpha()
     ending = "(?:[^a-z_]|$)" if ends_in_letter else _end(parts, {})
     return "".join(pieces) + ending
 
 
 def _after_no_letter(parts: list[Part]) -> str:
-    if not parts or not _is_word(parts[0]):
+    if not parts or not is_word(parts[0]):
         return ""
     return "(?:^|[^A-Za-z_])" if parts[0][0].isalpha() else r"\b"
-
-
-def _is_word(part: Part) -> bool:
-    """Whether a part is a character of a word, as RE2 defines them."""
-    return re.fullmatch(r"\w", part["text"] or "", re.ASCII) is not None
-
-
-def _escape(part: Part) -> str:
-    return part[0] if _is_word(part) else rf"\x{{{ord(part[0]):x}}}"
 
 
 def stem_of(word: str) -> str:

@@ -18,6 +18,7 @@ from tracekit.english.outcomes import (
     is_success_of_call,
     may_have_taken_effect,
     reports_error,
+    stands_for_outcome,
 )
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import has_meaning
@@ -31,7 +32,7 @@ from tracekit.inputs.read.descriptions.unread.fields import (
     is_named,
     with_column,
 )
-from tracekit.inputs.read.language.description import RESPONSES, stands_for_outcome
+from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import OUTCOME_WORD, Trace

@@ -9,6 +9,7 @@ from tracekit.base.arrays import combine_codes, isin, unique
 from tracekit.base.spelling import split_words
 from tracekit.base.words import clean
 from tracekit.english.labels import GROUP_NAMES, NOT_GROUP_NAMES
+from tracekit.english.outcomes import stands_for_outcome
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.events import select
@@ -21,7 +22,7 @@ from tracekit.inputs.read.descriptions.unread.fields import (
     is_named,
     with_column,
 )
-from tracekit.inputs.read.language.description import INSTANCES, RESPONSES, stands_for_outcome
+from tracekit.inputs.read.language.description import INSTANCES, RESPONSES
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace

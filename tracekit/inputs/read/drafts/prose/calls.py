@@ -18,7 +18,7 @@ from collections.abc import Mapping
 from tracekit.english.outcomes import is_negated_error
 from tracekit.inputs.read.drafts.guesses import CALLS, OUTCOMES, REPLY, any_of, outcome_of
 from tracekit.inputs.read.drafts.prose.sentences import ARROW, LABELS, Reading, Sentence, first
-from tracekit.inputs.read.language.message_templates import DURATION
+from tracekit.inputs.read.language.template_parts import DURATION
 
 _ROW = r"where \w+ = (?P<key>\?)"
 SQL = {

@@ -38,7 +38,7 @@ from tracekit.inputs.read.drafts.prose.sentences import (
     first,
     tokenize,
 )
-from tracekit.inputs.read.language.message_templates import DURATION
+from tracekit.inputs.read.language.template_parts import DURATION
 
 NAME = r"[\"'].*|\S*\d\S*"
 NUMBER = r"\d{1,18}"

@@ -14,7 +14,7 @@ from tracekit.base.spelling import split_words
 from tracekit.english.lists import WORDS
 from tracekit.inputs.read.drafts.guesses import CLOCK, any_of, is_plural, listed, printed_structures
 from tracekit.inputs.read.drafts.layout import PROCESS
-from tracekit.inputs.read.language.message_templates import DURATION, QUOTED, WORD
+from tracekit.inputs.read.language.template_parts import DURATION, QUOTED, WORD
 
 MAX_TOKENS = 120
 _TOKEN = re.compile(

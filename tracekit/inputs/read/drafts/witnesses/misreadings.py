@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.drafts.guesses import CLOCK, has_word, listed
 from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine
-from tracekit.inputs.read.language.message_templates import DURATION
+from tracekit.inputs.read.language.template_parts import DURATION
 from tracekit.inputs.read.mappings.rows.table import FILE, PATH
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
