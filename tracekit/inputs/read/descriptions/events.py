@@ -431,6 +431,8 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
 def _as_ballot(text: str) -> str | None:
     if is_no_ballot(text):
         return str(parse_integer(text) or -1)
+    if set(text).isdisjoint("._ ") and (whole := parse_integer(text)) is not None:
+        return str(whole)  # In 1.0 and 1_250, the second part is a proposer.
     parts = split_ballot(text)
     if parts is None:
         return None

@@ -30,7 +30,8 @@ def _nested(opening: str, closing: str, depth: int) -> str:
 
 JOINT = "[,.'_\xa0\u2009\u202f\u2019]"
 """Matches what joins the digits of a number, as in ``1,250`` or ``9,5``."""
-NUMERAL = rf"(?:0[xX][\da-fA-F]+|\d+(?:{JOINT}\d+)*(?:[eE][-+]?\d+)?)"
+_EXPONENT = r"[eE][-+]?\d+"
+NUMERAL = rf"(?:0[xX][\da-fA-F]+|\d+(?:(?:{JOINT}\d+)+(?:{_EXPONENT}|[A-Za-z]*?)|{_EXPONENT})?)"
 """Matches all that may belong to a number. It is then read as a whole, or not at all."""
 DURATION = rf"\d+(?:{JOINT}\d+)* ?(?:ns|us|µs|ms|s)\b"
 BLANK = r"[ \t\xa0]"
@@ -94,10 +95,9 @@ def without_joints(expression: str, separators: str) -> str:
 
 def _separators_around(slot: Part) -> str:
     """Returns the characters that a template puts between a value and others, as in ``{a},{b}``."""
-    before = slot.string[: slot.start()]
-    after = slot.string[slot.end() :]
-    is_before_value = re.match(r".(?:[{\d]|\s*\.\.\.|$)", after)
-    return before[-1:] + (after[0] if is_before_value else "")
+    before = "," if slot.string.endswith(",", 0, slot.start()) else ""
+    after = re.match(r".(?=[{\d])|,(?=\.\.\.)", slot.string[slot.end() :])
+    return before + after[0] if after else before
 
 
 def _is_json_separator(part: Part) -> bool:

@@ -6,6 +6,8 @@
 `{value}` takes "milk" in both logs. On the left, the tail belongs to the value, since the read
 repeats that of a write. On the right, it is a remark.
 
+A number is taken with its commas, so ``9,5`` is doubted the other way: it may be two values.
+
 The two lines may be in different files. So each log offers to read the field with its tails, and
 notes some of them. Once the logs are joined, only the offers that fit the whole run are kept.
 """
@@ -53,6 +55,9 @@ EXTENTS = {
     REST: "it takes the rest of the message",
 }
 """The longer readings, by the part of a tail that each takes. A guess offers them in this order."""
+BEFORE_COMMA = r"^(?P<number>[-+]?[\d.]+),\d.*"
+"""Matches a value that has a shorter reading. A guess offers it after the longer ones."""
+GROUPED = r"[-+]?[1-9]\d{0,2}(?:,\d{2,3})*,\d{3}(?:\.\d+)?"
 CUT = "cut_field"
 """The fact of these guesses that names the field."""
 MAX_SEARCHED = 1000
@@ -107,8 +112,13 @@ class Tails:
         """Returns the matches as another reading has them."""
         values = dict(some.values)
         for slot in self._find_slots(some.line):
-            if slot.field == longer.field and len(some.rows):
-                short = some.values[slot.placeholder].texts()
+            if slot.field != longer.field or not len(some.rows):
+                continue
+            short = some.values[slot.placeholder].texts()
+            if longer.extent == BEFORE_COMMA:
+                numbers = pc.replace_substring_regex(short, BEFORE_COMMA, r"\1")
+                values[slot.placeholder] = Values.of_texts(numbers)
+            else:
                 tails = self._read(some, slot, np.arange(len(some.rows)))
                 taken = pc.extract_regex(tails, longer.extent).flatten()[0]
                 taken = pc.if_else(pc.match_substring_regex(short, PRINTED_NIL), "", taken)
@@ -152,6 +162,11 @@ class Tails:
                 )
                 for extent, reading in EXTENTS.items()
             ]
+            advice = f"write {{{name}}},{{}} if another value follows, or else {{{name}}}{{...}}"
+            shorten_at_comma = partial(read, Longer(field, BEFORE_COMMA))
+            others.append(
+                Alternative("it ends at the comma", "", advice, shorten_at_comma, fields=columns)
+            )
             is_agreed_on = field in COMPARED and any(
                 clause.verb.compares and line.template.endswith(f"{{{slot.placeholder}}}")
                 for line, slot in own
@@ -251,6 +266,12 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
     samples = [[one for one in use.tails if one[0] == field] for use in joint_uses(run.accounts)]
     is_sample = any(len(tails) >= MAX_TAILS for tails in samples)
     tails = [tail for tails in samples for tail in tails]
+    *longer, shorter = guess.alternatives
+    for _, _, value, _ in tails:
+        if re.match(BEFORE_COMMA, value) and not re.fullmatch(GROUPED, value):
+            evidence = clean(f'"{shorten(value, 60)}" may be two values')
+            yield replace(shorter, evidence=evidence, reverses=(PASS, VIOLATION))
+            break
     if not any(text for *_, text in tails):
         return
 
@@ -261,7 +282,7 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
         return
 
     tried = []
-    for extent, other in zip(reversed(EXTENTS), reversed(guess.alternatives), strict=True):
+    for extent, other in zip(reversed(EXTENTS), reversed(longer), strict=True):
         origins, repeats = (_take(tails, extent, repeats=own) for own in (False, True))
         texts = origins | repeats
         if texts in tried or not any(text.tail for text in texts):

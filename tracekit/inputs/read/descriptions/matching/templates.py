@@ -40,7 +40,7 @@ MAX_ENDING = 2
 
 NUMBER = rf"""-?{NUMERAL}|["'\[(<]-?{NUMERAL}["'\])>]"""
 MEASURE = rf"-?{NUMERAL}(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
-WHOLE_BALLOT = rf"\d+(?:{JOINT}\d+)*{JOINT}\d+\b|{BALLOT}"
+WHOLE_BALLOT = rf"\d+(?:{JOINT}\d+)+[A-Za-z]*\b|\d+[xXeE][\da-fA-F]+\b|{BALLOT}"
 VECTOR = (
     rf"[A-Za-z]*(?:{BRACKETED})|{QUOTED}|\w+[:=] ?\d+(?:[,; ] ?\w+[:=] ?\d+)+|\d+(?:[,;| \t] *\d+)*"
 )

@@ -1,5 +1,6 @@
 """Computes the columns of a trace from the table of a log, as a mapping's sources say."""
 
+import re
 from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial, reduce
@@ -21,6 +22,7 @@ from tracekit.inputs.parse.numbers import (
     shortened_example,
     without_separators,
 )
+from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, resolution, zones_of
 from tracekit.inputs.parse.values import Values, are_int64, label, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
@@ -249,6 +251,8 @@ class ColumnReader:
             return values
         if wanted in NUMERIC and values.is_text:
             values = Values(values.codes, without_separators(values.distinct, self.table.notation))
+        if wanted is Type.INT and values.is_text:
+            values = _without_thousands_points(values)
         if (
             wanted in (Type.INT, Type.NUMBER)
             and values.is_text
@@ -381,7 +385,20 @@ def _are_maps(values: Values) -> bool:
     return isinstance(values.distinct, pa.MapArray)
 
 
+def _without_thousands_points(values: Values) -> Values:
+    """Reads ``1.000`` beside ``999`` as a thousand, where all numbers must be whole."""
+    texts = values.distinct
+    if b"." not in bytes_of(texts)[0].tobytes():
+        return values
+    has_point = matching(texts, r"\.")
+    if has_point.all() or not matching(texts, r"^[1-9]\d{0,2}\.\d{3}$")[has_point].all():
+        return values
+    return Values(values.codes, pc.replace_substring(texts, ".", ""))
+
+
 def _integer(value: Any) -> int:
+    if isinstance(value, str) and re.fullmatch(r"0[xX][0-9a-fA-F]{1,15}", value):
+        return int(value, 16)
     number = parse_integer(value)
     if number is None:
         raise ValueError(value)
