@@ -12,7 +12,13 @@ from functools import cache, cached_property
 
 from tracekit.english.lists import word_list
 from tracekit.inputs.parse.times.spellings import TIMES
-from tracekit.inputs.read.language.template_parts import BRACKETED, MAX_PLACEHOLDERS, PART, QUOTED
+from tracekit.inputs.read.language.template_parts import (
+    BRACKETED,
+    GROUPED,
+    MAX_PLACEHOLDERS,
+    PART,
+    QUOTED,
+)
 
 VALUE = "{}"
 ANY_TEXT = "..."
@@ -34,7 +40,7 @@ _NUMBERS = r" ?\d+(?:(?:, ?| +)\d+)* ?"
 _TOKEN = re.compile(
     rf"(?P<enclosed>\[(?=[^\]]*[, ]){_NUMBERS}\]|\{{{_ENTRY}(?:,? ?{_ENTRY})*\}})"
     r"|(?P<syntax>\.{3,}|=>|\\n\w*)"
-    r"|(?P<word>(?:(?<![\w-])-(?=\d))?\w+(?:(?:[-./@+]|(?<=\d):(?=\d))\w+)*)"
+    rf"|(?P<word>(?:(?<![\w-])-(?=\d))?(?:{GROUPED}\b|\w+)(?:(?:[-./@+]|(?<=\d):(?=\d))\w+)*)"
     r"|\S"
 )
 _ENCLOSED = re.compile(rf"(?P<enclosed>(?!<)(?:{BRACKETED})|(?<!\w)(?:{QUOTED})(?!\w))")

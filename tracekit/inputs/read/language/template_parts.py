@@ -33,6 +33,9 @@ JOINT = "[,.'_\xa0\u2009\u202f\u2019]"
 _EXPONENT = r"[eE][-+]?\d+"
 NUMERAL = rf"(?:0[xX][\da-fA-F]+|\d+(?:(?:{JOINT}\d+)+(?:{_EXPONENT}|[A-Za-z]*?)|{_EXPONENT})?)"
 """Matches all that may belong to a number. It is then read as a whole, or not at all."""
+_THOUSANDS = JOINT.replace(".", "")
+GROUPED = rf"[1-9]\d{{0,2}}(?:{_THOUSANDS}\d\d)*(?:{_THOUSANDS}\d{{3}})+(?:\.\d+)?"
+"""Matches a number with thousands separators other than points."""
 DURATION = rf"\d+(?:{JOINT}\d+)* ?(?:ns|us|µs|ms|s)\b"
 BLANK = r"[ \t\xa0]"
 _NARROW_MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
@@ -124,7 +127,7 @@ def up_to(character: Part) -> str:
 def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_last: bool) -> str:
     form = forms.get(part["slot"], VALUE)
     if part["many"] == "..." and form != UP_TO_QUOTE:
-        form = r"\S.*" if is_last else ".+?"
+        form = r"\S.*" if is_last and form != ENCLOSED_VALUE else ".+?"
     elif part["many"] == ",...":
         form = f"(?:{form if form == ENCLOSED_VALUE else VALUE}){MORE_WORDS}"
     elif form in (VALUE, STATE) and not is_first and not is_last:

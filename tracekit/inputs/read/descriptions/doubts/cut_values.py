@@ -36,7 +36,7 @@ from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
-from tracekit.inputs.read.language.template_parts import VALUE
+from tracekit.inputs.read.language.template_parts import GROUPED, VALUE
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.accounts import MAX_TAILS, Tail, joint_uses
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess, guesses_among
@@ -57,7 +57,6 @@ EXTENTS = {
 """The longer readings, by the part of a tail that each takes. A guess offers them in this order."""
 BEFORE_COMMA = r"^(?P<number>[-+]?[\d.]+),\d.*"
 """Matches a value that has a shorter reading. A guess offers it after the longer ones."""
-GROUPED = r"[-+]?[1-9]\d{0,2}(?:,\d{2,3})*,\d{3}(?:\.\d+)?"
 CUT = "cut_field"
 """The fact of these guesses that names the field."""
 MAX_SEARCHED = 1000
@@ -268,7 +267,7 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
     tails = [tail for tails in samples for tail in tails]
     *longer, shorter = guess.alternatives
     for _, _, value, _ in tails:
-        if re.match(BEFORE_COMMA, value) and not re.fullmatch(GROUPED, value):
+        if re.match(BEFORE_COMMA, value) and not re.fullmatch(f"[-+]?{GROUPED}", value):
             evidence = clean(f'"{shorten(value, 60)}" may be two values')
             yield replace(shorter, evidence=evidence, reverses=(PASS, VIOLATION))
             break

@@ -38,10 +38,10 @@ from tracekit.inputs.read.drafts.prose.sentences import (
     first,
     tokenize,
 )
-from tracekit.inputs.read.language.template_parts import DURATION
+from tracekit.inputs.read.language.template_parts import DURATION, GROUPED
 
 NAME = r"[\"'].*|\S*\d\S*"
-NUMBER = r"\d{1,18}"
+NUMBER = rf"\d{{1,18}}|{GROUPED}"
 LOCK_PATH = r"\S*\blocks?/\S+"
 
 

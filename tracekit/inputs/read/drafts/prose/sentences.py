@@ -14,11 +14,14 @@ from tracekit.base.spelling import split_words
 from tracekit.english.lists import WORDS
 from tracekit.inputs.read.drafts.guesses import CLOCK, any_of, is_plural, listed, printed_structures
 from tracekit.inputs.read.drafts.layout import PROCESS
-from tracekit.inputs.read.language.template_parts import DURATION, QUOTED, WORD
+from tracekit.inputs.read.language.template_parts import DURATION, GROUPED, QUOTED, WORD
 
 MAX_TOKENS = 120
+_JOINED_NUMBER = rf"(?:[-$€£]?{GROUPED}|(?<![\[({{<,])-?\d+(?:\.\d{{3}})*,\d+)(?!\w|[,.:=/-]\d)"
+"""Matches ``1,250`` and ``9,5``, but not the items of a list or a pair."""
 _TOKEN = re.compile(
-    rf"(?P<value>{DURATION}|\d+(?=\.\.\d)|{CLOCK}|\[[\w.-]*\d(?:, ?[\w.-]*\d)+\]|\[\])|(?P<quoted>(?<!\w)(?:{QUOTED}))"
+    rf"(?P<value>{DURATION}|{_JOINED_NUMBER}|\d+(?=\.\.\d)|{CLOCK}"
+    rf"|\[[\w.-]*\d(?:, ?[\w.-]*\d)+\]|\[\])|(?P<quoted>(?<!\w)(?:{QUOTED}))"
     rf"|[-=]+>|<-+|[:.]|(?P<word>{WORD})|\S"
 )
 LABELS = {*listed("@columns")}
