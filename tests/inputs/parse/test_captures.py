@@ -104,11 +104,13 @@ def test_values_of_a_key_follow_their_grammar(monkeypatch, compile_from, key):
     draw = random.Random(1)
     parts = [key, key, f" {key}=", f"{key}: ", *"=:'\" []{},;)-._5xü\t"]
     texts = pa.array(["".join(draw.choices(parts, k=draw.randint(0, 9))) for _ in range(4000)])
-    value = r"""(?:"(?P<quoted>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>\[[^\]]*\]|\{[^}]*\}|[^\s,;)\]}]*))"""
-    grammar = rf"(?:^|[^\w.-]){re.escape(key)}(?:(?:=|'?: ?){value}| (?P<number>\d[\w.]*))"
-    expected = [
-        "".join((row or {}).values()) for row in pc.extract_regex(texts, grammar).to_pylist()
-    ]
+    number = r"(?:[-+$]?\d+(?:[,.'_]\d+)*(?![\d=:]))?"
+    value = rf"""(?:"(?P<quoted>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>\[[^\]]*\]|\{{[^}}]*\}}|{number}[^\s,;)\]}}]*))"""
+    grammar = (
+        rf"(?:^|[^\w.-]){re.escape(key)}(?:(?:=|'?: ?){value}| (?P<number>(?=\d){number}[\w.]*))"
+    )
+    matches = (re.search(grammar, text, re.ASCII) for text in texts.to_pylist())
+    expected = ["".join(match.groups("")) if match else "" for match in matches]
     assert values_of_key(texts, key).to_pylist() == expected and sum(map(bool, expected)) > 500
 
 

@@ -4,9 +4,8 @@ Their meanings and slots become columns.
 """
 
 import re
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-from functools import cached_property, lru_cache, partial
+from collections.abc import Sequence
+from functools import lru_cache, partial
 
 import numpy as np
 import pyarrow as pa
@@ -35,96 +34,50 @@ MEANING = "meaning"
 """The column that holds the meaning of the template that a message matches."""
 UNFITTED = "@unfitted"
 """The column that holds the messages that match no template."""
-_VARIABLE = "\0"
-
-
-# Arrow compiles an expression anew on each call, which takes longer than matching a small log. A
-# draft may have hundreds of templates and reads its log many times, so their matches are kept.
 FEW_MESSAGES = 8192
-FEW_PER_TEMPLATE = 250
-MANY_TEMPLATES = 8
-MAX_REMEMBERED = 50_000
-Captures = tuple[str | None, ...]
+"""Up to this many, RE2 may take longer to compile an expression than to match it."""
 Parts = dict[str, list[tuple[Int64, pa.Array]]]
 """By column, some strings and the numbers of the messages that they belong to."""
-_remembered: dict[tuple[str, str], Captures | None] = {}
-"""By expression and message, the values of the slots, or None if it does not match."""
 
 
 @immutable_value
 class Template:
     """The meaning of messages of one shape. An empty meaning says that they do not matter.
 
-    words: those that each of the messages has between spaces.
-    fragments: the other strings that each of them contains, longest first.
+    hint: a string that each of the messages contains, if the expression is made from a template.
     """
 
     text: str
     meaning: str
     expression: Pattern
-    words: tuple[str, ...] = ()
-    fragments: tuple[str, ...] = ()
+    hint: str | None = None
 
+    def matches(self, texts: pa.Array) -> Bool:
+        """Returns which messages have this shape."""
+        if self.hint is None or len(texts) > FEW_MESSAGES:
+            return self.expression.found_in(texts)
+        is_match = np.array(pc.match_substring(texts, self.hint).fill_null(False))
+        if is_match.any():
+            is_match[is_match] = self.expression.found_in(self._as_bytes(texts.filter(is_match)))
+        return is_match
 
-class Matcher:
-    """Matches many templates against a few messages, of which RE2 sees only the likely ones."""
+    def extract(self, texts: pa.Array, work: int) -> list[pa.Array]:
+        """Returns each group's captures without their quotes.
 
-    def __init__(self, messages: Sequence[str]) -> None:
-        self._messages = messages
-
-    @cached_property
-    def _by_word(self) -> dict[str, set[int]]:
-        positions = defaultdict(set)
-        for position, message in enumerate(self._messages):
-            for word in message.split():
-                positions[word].add(position)
-        return positions
-
-    def match(self, template: Template, among: set[int] | None = None) -> dict[int, Captures]:
-        """Returns the captures of the messages that match, by their ascending positions.
-
-        among: the positions to try, if not all.
+        A group that takes no part in a match has no value. work: see `extract_groups`.
         """
-        assert isinstance(template.expression, Expression), "patterns that backtrack go by columns"
-        required = [self._by_word[word] for word in template.words]
-        if among is not None:
-            required.append(among)
-        required.sort(key=len)
-        candidates = sorted(set.intersection(*required)) if required else range(len(self._messages))
-        if not candidates:
-            return {}
+        if not len(texts):
+            return [texts] * len(self.expression.groups)
+        groups = self.expression.extract(self._as_bytes(texts), work).flatten()
+        groups = [group.cast(texts.type) for group in groups]
+        return list((parallel_map if len(texts) > SLICE else map)(_unquoted, groups))
 
-        texts = {position: self._messages[position] for position in candidates}
-        for fragment in template.fragments:
-            texts = {position: text for position, text in texts.items() if fragment in text}
-        captures = _capture(template.expression, texts.values())
-        return {k: values for k, text in texts.items() if (values := captures[text]) is not None}
-
-
-def _capture(expression: Expression, texts: Iterable[str]) -> dict[str, Captures | None]:
-    """Returns each string's captures, or None. It matches only the strings that are new."""
-    captures = {}
-    new = []
-    for text in texts:
-        try:
-            captures[text] = _remembered[expression.text, text]
-        except KeyError:
-            new.append(text)
-    if len(_remembered) > MAX_REMEMBERED:
-        _remembered.clear()
-    if new:
-        for text, values in zip(new, _capture_anew(expression, new), strict=True):
-            captures[text] = _remembered[expression.text, text] = values
-    return captures
-
-
-def _capture_anew(expression: Expression, texts: Sequence[str]) -> Iterator[Captures | None]:
-    """Yields each string's captures without their quotes, or None."""
-    for groups in pc.extract_regex(pa.array(texts, pa.string()), expression.text).to_pylist():
-        if groups is None:
-            yield None
-        else:
-            yield tuple(value.strip("\"'") if value else None for value in groups.values())
+    def _as_bytes(self, texts: pa.Array) -> pa.Array:
+        """Returns a few messages in ASCII as bytes, for which RE2 compiles over twice as fast."""
+        is_cheap = self.hint is not None and self.text.isascii() and len(texts) <= FEW_MESSAGES
+        if is_cheap and not pc.string_is_ascii(texts).false_count:
+            return texts.cast(pa.binary())
+        return texts
 
 
 def compile_template(text: str, meaning: str, at: str = "") -> Template:
@@ -146,8 +99,8 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
 
 
 @lru_cache(maxsize=2048)
-def _compile(text: str) -> tuple[Expression, tuple[str, ...], tuple[str, ...]]:
-    """Returns a template's expression, words and fragments."""
+def _compile(text: str) -> tuple[Expression, str]:
+    """Returns a template's expression and hint."""
     parts = list(MESSAGE_PART.finditer(text))
     slots = tuple(part["slot"] for part in parts if part["slot"])
     if len(set(slots)) < len(slots):
@@ -162,34 +115,8 @@ def _compile(text: str) -> tuple[Expression, tuple[str, ...], tuple[str, ...]]:
     if parts and parts[-1]["gap"]:
         pieces[-1] = r"(?:\W.*)?"
     body = "".join(pieces).replace(BLANK, r"[\s\xa0]")  # A message may have line breaks.
-    return Expression(rf"(?m)\A\s*{body}\s*$", slots), *_fixed_parts(text)
-
-
-def _fixed_parts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Returns the whole words of a template, and the fragments that touch its variable parts."""
-
-    def mark(part: re.Match[str]) -> str:
-        return _VARIABLE if part["slot"] is not None or part["gap"] else part[0]
-
-    words = []
-    fragments: list[str] = []
-    for chunk in MESSAGE_PART.sub(mark, text).split():
-        if _VARIABLE in chunk:
-            fragments += filter(None, chunk.split(_VARIABLE))
-        else:
-            words.append(chunk)
-    return tuple(words), tuple(sorted(fragments, key=len, reverse=True))
-
-
-def _extract(expression: Pattern, texts: pa.Array, work: int) -> list[pa.Array]:
-    """Returns each group's captures without their quotes.
-
-    A group that takes no part in a match has no value. work: see `extract_groups`.
-    """
-    if not len(texts):
-        return [texts] * len(expression.groups)
-    groups = expression.extract(texts, work).flatten()
-    return list((parallel_map if len(texts) > SLICE else map)(_unquoted, groups))
+    fixed_text = "".join(part["text"] or " " for part in parts)
+    return Expression(rf"(?m)\A\s*{body}\s*$", slots), max(fixed_text.split(), key=len, default="")
 
 
 def _unquoted(group: pa.Array) -> pa.Array:
@@ -206,39 +133,12 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
     O(templates × distinct messages).
     """
     texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
-    are_linear = all(isinstance(template.expression, Expression) for template in templates)
-    most = max(FEW_MESSAGES, FEW_PER_TEMPLATE * len(templates))
-    are_few = len(texts) <= most and not texts.null_count
-    if are_linear and are_few and len(templates) >= MANY_TEMPLATES:
-        parts, unfitted_codes = _match_few(templates, texts)
-    else:
-        parts, unfitted_codes = _match_column(templates, texts)
-
+    parts, unfitted_codes = _match_column(templates, texts)
     map_parts = parallel_map if len(texts) > SLICE else map
     columns = map_parts(partial(_spread, messages), list(parts.values()))
     is_unfitted = isin(messages.codes, unfitted_codes)
     rest = Values(np.where(is_unfitted, messages.codes, -1), texts, messages.unique)
     return {**dict(zip(parts, columns, strict=True)), UNFITTED: rest.without_unused()}
-
-
-def _match_few(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts, Int64]:
-    """Does what `_match_column` does, with the matches that are remembered."""
-    matcher = Matcher(texts.to_pylist())
-    unfitted = set(range(len(texts)))
-    columns: dict[str, dict[int, str | None]] = {MEANING: {}}
-    for template in templates:
-        slots = [columns.setdefault(name, {}) for name in template.expression.groups]
-        for code, captures in matcher.match(template, unfitted).items():
-            unfitted.remove(code)
-            if template.meaning:
-                columns[MEANING][code] = template.meaning
-            for slot, value in zip(slots, captures, strict=True):
-                slot[code] = value
-    parts = {
-        name: [(np.fromiter(cells, np.int64), pa.array(cells.values(), pa.string()))]
-        for name, cells in columns.items()
-    }
-    return parts, np.fromiter(sorted(unfitted), np.int64)
 
 
 def _match_column(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts, Int64]:
@@ -248,13 +148,13 @@ def _match_column(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts
     unfitted_codes = np.arange(len(texts))
     parts: Parts = {MEANING: []}
     for template in templates:
-        fits = template.expression.found_in(unfitted) if len(unfitted) else np.zeros(0, np.bool_)
+        fits = template.matches(unfitted) if len(unfitted) else np.zeros(0, np.bool_)
         fitted = _select(unfitted, fits)
         if template.meaning:
             meanings = pa.repeat(template.meaning, len(fitted))
             parts[MEANING].append((unfitted_codes[fits], meanings))
         if names := template.expression.groups:
-            groups = _extract(template.expression, fitted, texts.nbytes)
+            groups = template.extract(fitted, texts.nbytes)
             for name, captured in zip(names, groups, strict=True):
                 parts.setdefault(name, []).append((unfitted_codes[fits], captured))
         if len(fitted):

@@ -20,7 +20,7 @@ from tracekit.inputs.parse.names import without_names
 from tracekit.inputs.parse.regex.runs import group_alike
 from tracekit.inputs.parse.values import Codes, Values
 from tracekit.inputs.read.drafts.prose.sentences import Reader, Reading, Sentence, tokenize
-from tracekit.inputs.read.language.message_templates import Matcher, Template, compile_template
+from tracekit.inputs.read.language.message_templates import Template, compile_template
 from tracekit.order.spans import ordinals
 
 MAX_SHAPES = 5000
@@ -57,7 +57,7 @@ class Messages:
         chosen = _most_varied(groups)
         examples = column.distinct.take(firsts[chosen]).to_pylist()
         self.texts = [text.strip().partition("\n")[0][:MAX_LENGTH] for text in examples]
-        self._matcher = Matcher(self.texts)
+        self._column = pa.array(self.texts, pa.string())
 
         # The first message of each group is read for all of them.
         _, models, group = np.unique(groups[chosen], return_index=True, return_inverse=True)
@@ -93,14 +93,14 @@ class Messages:
                 continue
             with suppress(TracekitError):  # too long for a regular expression
                 template = compile_template(text, meaning)
-                taken = dict.fromkeys(self._matcher.match(template), template)
+                taken = dict.fromkeys(self._find(template), template)
                 templates.insert(0 if fit else len(templates), template)
                 fitted = fitted | taken if fit else taken | fitted
         return templates
 
     def unread(self, templates: Sequence[Template]) -> Iterator[str]:
         """Yields distinct templates for the messages that none of the given ones matches."""
-        fitted = {position for template in templates for position in self._matcher.match(template)}
+        fitted = {position for template in templates for position in self._find(template)}
         seen = set()
         for position, text in enumerate(self.texts):
             if position in fitted:
@@ -109,6 +109,10 @@ class Messages:
             if template not in seen:
                 seen.add(template)
                 yield template
+
+    def _find(self, template: Template) -> list[int]:
+        """Returns the positions of the messages that match."""
+        return list(np.flatnonzero(template.matches(self._column)).tolist())
 
 
 def _shapes(texts: pa.Array) -> Values:
