@@ -29,6 +29,7 @@ example, ``@hedges`` has "not", "cannot" and "will".
 import re
 from dataclasses import replace
 
+from tracekit.inputs.parse.numbers import parse_decimal
 from tracekit.inputs.read.drafts.guesses import LOCK_MODES, ROLES, any_of
 from tracekit.inputs.read.drafts.prose.sentences import (
     ARROW,
@@ -195,7 +196,7 @@ def _find_term(sentence: Sentence) -> int | None:
 
     numbers = [k for k in candidates if k is not None and re.fullmatch(NUMBER, sentence.at(k).text)]
     in_one_token = sentence.like(r"(?i)t(?:erm)?\d+")
-    return max(numbers, key=lambda k: int(sentence.at(k).text), default=in_one_token)
+    return max(numbers, key=lambda k: parse_decimal(sentence.at(k).text) or 0, default=in_one_token)
 
 
 def _read_vote(sentence: Sentence) -> Reading | None:

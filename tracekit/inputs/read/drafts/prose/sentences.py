@@ -228,7 +228,7 @@ class Sentence:
 
     def is_count(self, position: int | None) -> bool:
         """Whether a token is a number before a plural noun, as in ``wrote 3 rows``."""
-        if position is None or not self.at(position).text.isdecimal():
+        if position is None or not re.fullmatch(rf"\d+|{GROUPED}", self.at(position).text):
             return False
         before = self.at(position - 1)
         if before.text == "=" or before.says("@call_key @call_value @member"):
