@@ -11,7 +11,7 @@ import pytest
 lazy from deltalake import DeltaTable, write_deltalake
 
 import tracekit
-from tests.inputs.find.test_part_order import elections, with_times
+from tests.inputs.find.support import elections, with_times
 from tests.inputs.support import events, run
 from tracekit.inputs.find.delta_tables import list_delta_files
 from tracekit.inputs.find.table_parts import as_file, parts_of

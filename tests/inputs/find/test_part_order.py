@@ -1,7 +1,6 @@
 """The order of the rows in a folder of parts."""
 
 import random
-from datetime import datetime, timedelta
 from pathlib import Path
 
 import duckdb
@@ -10,28 +9,12 @@ import pyarrow.parquet as pq
 import pytest
 
 import tracekit
+from tests.inputs.find.support import elections, with_times
 from tests.inputs.support import events, run
 
 pytestmark = [pytest.mark.usefixtures("in_own_folder"), pytest.mark.slow]
 
 MESSAGES = ["* => process={node} peer={peer} message={seq}", "event=send => send", "event=recv => receive"]  # fmt: skip
-
-
-def with_times(rows: list[dict], rows_per_tick: int = 1) -> pa.Table:
-    start = datetime.fromisoformat("2026-02-02 03:00")
-    times = [start + timedelta(milliseconds=row // rows_per_tick) for row in range(len(rows))]
-    return pa.Table.from_pylist(rows).append_column("timestamp", pa.array(times))
-
-
-def elections(*, broken: bool = False) -> list[dict]:
-    rows = []
-    for term in range(1, 5):
-        rows.append({"node": "n1", "role": "candidate", "term": term})
-        rows.append({"node": "n2", "role": "follower", "term": term})
-        rows.append({"node": "n1", "role": "leader", "term": term})
-    if broken:
-        rows[4], rows[7] = rows[7], rows[4]
-    return rows
 
 
 def messages(*, broken: bool) -> list[dict]:
