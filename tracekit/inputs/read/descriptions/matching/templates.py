@@ -36,8 +36,6 @@ BEHIND = "behind"
 """The groups with the text on either side of a match."""
 MIN_STEM = 3
 MAX_ENDING = 2
-
-
 NUMBER = rf"""-?{NUMERAL}|["'\[(<]-?{NUMERAL}["'\])>]"""
 MEASURE = rf"-?{NUMERAL}(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
 WHOLE_BALLOT = rf"\d+(?:{JOINT}\d+)+[A-Za-z]*\b|\d+[xXeE][\da-fA-F]+\b|{BALLOT}"

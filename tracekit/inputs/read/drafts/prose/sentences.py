@@ -8,6 +8,7 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import field, replace
 from functools import cached_property, lru_cache
+from itertools import accumulate
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import split_words
@@ -317,8 +318,11 @@ class Sentence:
             return position + 1
         opening = self.at(position).text
         if opening in ("[", "{"):  # the slot takes all that the brackets enclose
-            closing = self.like(r"\]" if opening == "[" else r"\}", position)
-            return (closing or MAX_TOKENS) + 1
+            steps = {opening: 1, "]" if opening == "[" else "}": -1}
+            depths = accumulate(steps.get(token.text, 0) for token in self.tokens[position:])
+            return next(
+                (k for k, depth in enumerate(depths, position + 1) if not depth), MAX_TOKENS
+            )
         if re.fullmatch(r"\w+\.\.\.", name):  # the rest of the message
             return MAX_TOKENS
 
