@@ -31,7 +31,7 @@ def _nested(opening: str, closing: str, depth: int) -> str:
 JOINT = "[,.'_\xa0\u2009\u202f\u2019]"
 """Matches what joins the digits of a number, as in ``1,250`` or ``9,5``."""
 _EXPONENT = r"[eE][-+]?\d+"
-NUMERAL = rf"(?:0[xX][\da-fA-F]+|\d+(?:(?:{JOINT}\d+)+(?:{_EXPONENT}|[A-Za-z]*?)|{_EXPONENT})?)"
+NUMERAL = rf"(?:\d+(?:(?:{JOINT}\d+)+(?:{_EXPONENT}|[A-Za-z]*?)|{_EXPONENT})?|0[xX][\da-fA-F]+)"
 """Matches all that may belong to a number. It is then read as a whole, or not at all."""
 _THOUSANDS = JOINT.replace(".", "")
 GROUPED = rf"[1-9]\d{{0,2}}(?:{_THOUSANDS}\d\d)*(?:{_THOUSANDS}\d{{3}})+(?:\.\d+)?"

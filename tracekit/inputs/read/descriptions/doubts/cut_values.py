@@ -24,7 +24,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.statements import Assumed, worded
 from tracekit.base.words import clean, shorten
 from tracekit.english.absence import PRINTED_NIL
@@ -133,6 +133,8 @@ class Tails:
         lengths = numbers_of(pc.binary_length(some.behind))
         longer_than_usual = np.flatnonzero(lengths > lengths.min())[: MAX_TAILS // 2]
         chosen = concat(longer_than_usual, np.arange(min(len(lengths), MAX_SEARCHED)))
+        for slot in slots:
+            chosen = concat(_find_commas(some.values[slot.placeholder])[: MAX_TAILS // 2], chosen)
         repeats = _find_repeating(batch, chosen).tolist()
         tails: list[Tail] = []
         for slot in slots:
@@ -213,6 +215,13 @@ def _open_end(name: str) -> str:
     word = re.escape(f"{{{name}}}")
     words = re.escape(f"{{{name}...}}")
     return rf"{word}(?:\s*\.\.\.|$)|{words}\s*\.\.\.(?![.\s]*$)"
+
+
+def _find_commas(values: Values) -> Int64:
+    """Returns the first row of each value that has a comma."""
+    codes = np.flatnonzero(numbers_of(pc.match_substring(values.distinct, ",")))
+    rows = np.flatnonzero(isin(values.codes, codes)) if len(codes) else codes
+    return rows[np.unique(values.codes[rows], return_index=True)[1]]
 
 
 def _find_repeating(batch: Batch, chosen: Int64) -> Bool:
