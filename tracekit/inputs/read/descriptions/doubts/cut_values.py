@@ -6,6 +6,8 @@
 `{value}` takes "milk" in both logs. On the left, the tail belongs to the value, since the read
 repeats that of a write. On the right, it is a remark.
 
+A number is taken with its commas, so ``9,5`` is doubted the other way: it may be two values.
+
 The two lines may be in different files. So each log offers to read the field with its tails, and
 notes some of them. Once the logs are joined, only the offers that fit the whole run are kept.
 """
@@ -22,7 +24,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.statements import Assumed, worded
 from tracekit.base.words import clean, shorten
 from tracekit.english.absence import PRINTED_NIL
@@ -31,9 +33,10 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching.lines import Matches
-from tracekit.inputs.read.descriptions.matching.templates import VALUE, compile_line
+from tracekit.inputs.read.descriptions.matching.templates import compile_line
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.language.template_parts import GROUPED, VALUE
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.accounts import MAX_TAILS, Tail, joint_uses
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess, guesses_among
@@ -52,6 +55,8 @@ EXTENTS = {
     REST: "it takes the rest of the message",
 }
 """The longer readings, by the part of a tail that each takes. A guess offers them in this order."""
+BEFORE_COMMA = r"^(?P<number>[-+]?[\d.]+),\d.*"
+"""Matches a value that has a shorter reading. A guess offers it after the longer ones."""
 CUT = "cut_field"
 """The fact of these guesses that names the field."""
 MAX_SEARCHED = 1000
@@ -106,8 +111,13 @@ class Tails:
         """Returns the matches as another reading has them."""
         values = dict(some.values)
         for slot in self._find_slots(some.line):
-            if slot.field == longer.field and len(some.rows):
-                short = some.values[slot.placeholder].texts()
+            if slot.field != longer.field or not len(some.rows):
+                continue
+            short = some.values[slot.placeholder].texts()
+            if longer.extent == BEFORE_COMMA:
+                numbers = pc.replace_substring_regex(short, BEFORE_COMMA, r"\1")
+                values[slot.placeholder] = Values.of_texts(numbers)
+            else:
                 tails = self._read(some, slot, np.arange(len(some.rows)))
                 taken = pc.extract_regex(tails, longer.extent).flatten()[0]
                 taken = pc.if_else(pc.match_substring_regex(short, PRINTED_NIL), "", taken)
@@ -123,6 +133,8 @@ class Tails:
         lengths = numbers_of(pc.binary_length(some.behind))
         longer_than_usual = np.flatnonzero(lengths > lengths.min())[: MAX_TAILS // 2]
         chosen = concat(longer_than_usual, np.arange(min(len(lengths), MAX_SEARCHED)))
+        for slot in slots:
+            chosen = concat(_find_commas(some.values[slot.placeholder])[: MAX_TAILS // 2], chosen)
         repeats = _find_repeating(batch, chosen).tolist()
         tails: list[Tail] = []
         for slot in slots:
@@ -151,6 +163,11 @@ class Tails:
                 )
                 for extent, reading in EXTENTS.items()
             ]
+            advice = f"write {{{name}}},{{}} if another value follows, or else {{{name}}}{{...}}"
+            shorten_at_comma = partial(read, Longer(field, BEFORE_COMMA))
+            others.append(
+                Alternative("it ends at the comma", "", advice, shorten_at_comma, fields=columns)
+            )
             is_agreed_on = field in COMPARED and any(
                 clause.verb.compares and line.template.endswith(f"{{{slot.placeholder}}}")
                 for line, slot in own
@@ -198,6 +215,13 @@ def _open_end(name: str) -> str:
     word = re.escape(f"{{{name}}}")
     words = re.escape(f"{{{name}...}}")
     return rf"{word}(?:\s*\.\.\.|$)|{words}\s*\.\.\.(?![.\s]*$)"
+
+
+def _find_commas(values: Values) -> Int64:
+    """Returns the first row of each value that has a comma."""
+    codes = np.flatnonzero(numbers_of(pc.match_substring(values.distinct, ",")))
+    rows = np.flatnonzero(isin(values.codes, codes)) if len(codes) else codes
+    return rows[np.unique(values.codes[rows], return_index=True)[1]]
 
 
 def _find_repeating(batch: Batch, chosen: Int64) -> Bool:
@@ -250,6 +274,12 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
     samples = [[one for one in use.tails if one[0] == field] for use in joint_uses(run.accounts)]
     is_sample = any(len(tails) >= MAX_TAILS for tails in samples)
     tails = [tail for tails in samples for tail in tails]
+    *longer, shorter = guess.alternatives
+    for _, _, value, _ in tails:
+        if re.match(BEFORE_COMMA, value) and not re.fullmatch(f"[-+]?{GROUPED}", value):
+            evidence = clean(f'"{shorten(value, 60)}" may be two values')
+            yield replace(shorter, evidence=evidence, reverses=(PASS, VIOLATION))
+            break
     if not any(text for *_, text in tails):
         return
 
@@ -260,7 +290,7 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
         return
 
     tried = []
-    for extent, other in zip(reversed(EXTENTS), reversed(guess.alternatives), strict=True):
+    for extent, other in zip(reversed(EXTENTS), reversed(longer), strict=True):
         origins, repeats = (_take(tails, extent, repeats=own) for own in (False, True))
         texts = origins | repeats
         if texts in tried or not any(text.tail for text in texts):

@@ -8,17 +8,21 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import field, replace
 from functools import cached_property, lru_cache
+from itertools import accumulate
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import split_words
 from tracekit.english.lists import WORDS
 from tracekit.inputs.read.drafts.guesses import CLOCK, any_of, is_plural, listed, printed_structures
 from tracekit.inputs.read.drafts.layout import PROCESS
-from tracekit.inputs.read.language.message_templates import DURATION, QUOTED, WORD
+from tracekit.inputs.read.language.template_parts import DURATION, GROUPED, QUOTED, WORD
 
 MAX_TOKENS = 120
+_JOINED_NUMBER = rf"(?:[-$€£]?{GROUPED}|(?<![\[({{<,])-?\d+(?:\.\d{{3}})*,\d+)(?!\w|[,.:=/-]\d)"
+"""Matches ``1,250`` and ``9,5``, but not the items of a list or a pair."""
 _TOKEN = re.compile(
-    rf"(?P<value>{DURATION}|\d+(?=\.\.\d)|{CLOCK}|\[[\w.-]*\d(?:, ?[\w.-]*\d)+\]|\[\])|(?P<quoted>(?<!\w)(?:{QUOTED}))"
+    rf"(?P<value>{DURATION}|{_JOINED_NUMBER}|\d+(?=\.\.\d)|{CLOCK}"
+    rf"|\[[\w.-]*\d(?:, ?[\w.-]*\d)+\]|\[\])|(?P<quoted>(?<!\w)(?:{QUOTED}))"
     rf"|[-=]+>|<-+|[:.]|(?P<word>{WORD})|\S"
 )
 LABELS = {*listed("@columns")}
@@ -225,7 +229,7 @@ class Sentence:
 
     def is_count(self, position: int | None) -> bool:
         """Whether a token is a number before a plural noun, as in ``wrote 3 rows``."""
-        if position is None or not self.at(position).text.isdecimal():
+        if position is None or not re.fullmatch(rf"\d+|{GROUPED}", self.at(position).text):
             return False
         before = self.at(position - 1)
         if before.text == "=" or before.says("@call_key @call_value @member"):
@@ -314,8 +318,11 @@ class Sentence:
             return position + 1
         opening = self.at(position).text
         if opening in ("[", "{"):  # the slot takes all that the brackets enclose
-            closing = self.like(r"\]" if opening == "[" else r"\}", position)
-            return (closing or MAX_TOKENS) + 1
+            steps = {opening: 1, "]" if opening == "[" else "}": -1}
+            depths = accumulate(steps.get(token.text, 0) for token in self.tokens[position:])
+            return next(
+                (k for k, depth in enumerate(depths, position + 1) if not depth), MAX_TOKENS
+            )
         if re.fullmatch(r"\w+\.\.\.", name):  # the rest of the message
             return MAX_TOKENS
 
