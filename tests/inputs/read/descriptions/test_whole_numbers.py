@@ -27,6 +27,7 @@ SPELLINGS = {
 }
 WAYS = [
     ("a leads term N", LEADER),
+    ("12:00:01 a leads term N", LEADER),
     ("a leads term N.", "{process} leads term {term}. => leader"),
     ("a leads term N, index 7", "{process} leads term {term}, ... => leader"),
     ("a leads term=N,index=7", "{process} leads => leader term={term}"),

@@ -25,8 +25,9 @@ OWN_TIME = (
 )
 """Matches a line that has a time of its own."""
 NO_BREAK_SPACE = "\u00a0"
-PASTED = r'(?m)^(?=.*\xa0)[^{";\n]{0,80}\d\d:\d\d:\d\d[\d.,:+Z-]*[ \xa0\]]'
-"""Matches a line of a text log that has a no-break space, as after copying it from a web page."""
+PASTED = r'(?m)^(?=.*(?:\D\xa0|\xa0(?!\d{3}\b)))[^{";\n]{0,80}\d\d:\d\d:\d\d[\d.,:+Z-]*[ \xa0\]]'
+"""Matches a line of a text log that has a no-break space, as after copying it from a web page.
+One that groups the digits of a number does not count."""
 WRITER = r" (?P<host>\w[\w.-]*) (?P<program>[\w.@/()-]+)(?:\[(?P<pid>\d+)\])?:(?: |$)"
 """Matches what follows the time in a syslog header."""
 ZONE_NAME = r"(?:[A-Z]{3,4}|[+-]\d{2,4})"
