@@ -183,3 +183,56 @@ def running_argmax(values: NDArray[Any]) -> Int64:
     """For each position, the last one up to it that has the largest value so far. O(n)."""
     is_record = values == np.maximum.accumulate(values)
     return np.maximum.accumulate(np.where(is_record, np.arange(len(values)), 0))
+
+
+def mask_of(positions: NDArray[Any], size: int) -> Bool:
+    """Returns `size` flags, of which those at some positions are set."""
+    mask = np.zeros(size, np.bool_)
+    mask[positions] = True
+    return mask
+
+
+def min_by_group(groups: NDArray[Any], values: ArrayLike, size: int, limit: float) -> NDArray[Any]:
+    """Returns the least value of each of `size` groups, but at most `limit`, whose type it has."""
+    least = np.full(size, limit)
+    np.minimum.at(least, groups, values)
+    return least
+
+
+def max_by_group(groups: NDArray[Any], values: ArrayLike, size: int, limit: float) -> NDArray[Any]:
+    """Returns the largest value of each of `size` groups, but at least `limit`, whose type it has."""
+    largest = np.full(size, limit)
+    np.maximum.at(largest, groups, values)
+    return largest
+
+
+def ordinals(groups: NDArray[Any], *ranks: NDArray[Any]) -> Int64:
+    """Numbers the members of each group from 0, by their ranks and then by position. O(n log n)."""
+    order = order_by(groups, *ranks)
+    ordered = groups[order]
+    numbers = np.empty(len(order), np.int64)
+    numbers[order] = np.arange(len(order)) - np.searchsorted(ordered, ordered)
+    return numbers
+
+
+def starts_run(*columns: NDArray[Any]) -> Bool:
+    """Which rows differ from the one before in any column. The first row does."""
+    is_start = np.zeros(len(columns[0]), np.bool_)
+    is_start[:1] = True
+    for column in columns:
+        is_start[1:] |= column[1:] != column[:-1]
+    return is_start
+
+
+def ends_run(*columns: NDArray[Any]) -> Bool:
+    """Which rows differ from the next one in any column. The last row does."""
+    return np.roll(starts_run(*columns), -1)
+
+
+def running_max_by_group(groups: NDArray[Any], values: NDArray[Any]) -> NDArray[Any]:
+    """Returns the largest value so far within each group. The groups must ascend."""
+    distinct, rank = factorize(values)
+    # Lift each group's ranks above all earlier ones, so that no maximum carries over.
+    lift = groups.astype(np.int64, copy=False) * len(distinct)
+    largest: NDArray[Any] = distinct[np.maximum.accumulate(lift + rank) - lift]
+    return largest

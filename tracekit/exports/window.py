@@ -11,7 +11,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base import shell
-from tracekit.base.arrays import Rows, order_by
+from tracekit.base.arrays import Rows, mask_of, order_by
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
@@ -45,8 +45,7 @@ class Window:
         self.execution = Execution(trace)
         order = self.execution.happens_before
         self.rows = order.linearized(np.arange(len(trace)) if rows is None else rows)
-        self.inside = np.zeros(len(trace), np.bool_)
-        self.inside[self.rows] = True
+        self.inside = mask_of(self.rows, len(trace))
         edges = order.edges()
         sent = self.inside[edges.sources]
         received = self.inside[edges.targets]

@@ -9,7 +9,19 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, concat, difference, factorize, isin, order_by, unique
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    concat,
+    difference,
+    factorize,
+    isin,
+    mask_of,
+    min_by_group,
+    order_by,
+    starts_run,
+    unique,
+)
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
@@ -383,10 +395,7 @@ def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
         number = number[order]
         with_op = with_op[order]
 
-    first = np.ones(len(rows), np.bool_)
-    first[1:] = (
-        (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (with_op[1:] != with_op[:-1])
-    )
+    first = starts_run(process, number, with_op)
     return rows, first, with_op
 
 
@@ -459,13 +468,11 @@ def _find_doubtful(first: Bool, with_op: Bool, again: Bool, duplicate: Bool) -> 
         return again
     group = np.cumsum(first) - 1
     groups = int(group[-1]) + 1 if len(group) else 0
-    bad = np.zeros(groups, np.bool_)
-    bad[group[(again | duplicate) & with_op]] = True
+    bad = mask_of(group[(again | duplicate) & with_op], groups)
     unclear: Bool = bad[group] & with_op
     overlaps = np.flatnonzero(again & ~with_op)
     if len(overlaps):
-        since = np.full(groups, len(first), np.int64)
-        np.minimum.at(since, group[overlaps], overlaps - 1)
+        since = min_by_group(group[overlaps], overlaps - 1, groups, len(first))
         unclear = unclear | (~with_op & (np.arange(len(first)) >= since[group]))
     return unclear
 

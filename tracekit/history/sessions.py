@@ -16,7 +16,7 @@ apart from the sessions, as a *guard*.
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, concat, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int32, Int64, concat, isin, mask_of, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions
 from tracekit.history.operations import Operations, Outcome, overlapping
@@ -183,8 +183,7 @@ def sessions_of(
     is_unread, guards = _find_unread(key, value, is_write, is_open, is_guard)
 
     unclear = _list_unclear(operations, actions, undecidable)
-    unclear_keys = np.zeros(len(names), np.bool_)
-    unclear_keys[key_of[unclear]] = True
+    unclear_keys = mask_of(key_of[unclear], len(names))
     if None in names and unclear_keys[names.index(None)]:
         unclear_keys[:] = True  # An operation without a key may affect any key.
 

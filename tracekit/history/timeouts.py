@@ -18,7 +18,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, min_by_group, order_by
 from tracekit.history.models.values import ABSENT, coded
 from tracekit.history.operations import NEVER, Operations, Outcome
 from tracekit.trace.trace import Trace
@@ -150,7 +150,6 @@ class _Calls:
 
         A group lies within one client.
         """
-        first = np.full(int(group.max()) + 1, NEVER)
-        np.minimum.at(first, group[earlier], self.seq[earlier])
+        first = min_by_group(group[earlier], self.seq[earlier], int(group.max()) + 1, NEVER)
         follows: Bool = self.seq > first[group]
         return follows

@@ -37,7 +37,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, isin, order_by, union
+from tracekit.base.arrays import Int64, isin, mask_of, order_by, union
 from tracekit.base.statements import Statement, Why
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import kernels
@@ -175,8 +175,7 @@ class Cut:
         edges = self.order.edges()
         flying = self._includes(edges.sources) & ~self._includes(edges.targets)
         if self.order.recovered is None:
-            again = np.zeros(len(self.order.trace), np.bool_)
-            again[self.order.messages.repeated] = True
+            again = mask_of(self.order.messages.repeated, len(self.order.trace))
             flying &= ~again[edges.targets]
         return _select_edges(edges, flying)
 

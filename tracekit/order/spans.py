@@ -7,9 +7,16 @@ from enum import IntEnum
 from functools import cached_property
 
 import numpy as np
-from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, order_by
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    combine_codes,
+    concat,
+    factorize,
+    mask_of,
+    ordinals,
+)
 from tracekit.base.immutable import immutable
 from tracekit.trace.trace import Trace
 
@@ -71,8 +78,7 @@ class Family:
     def served(self) -> Bool:
         """Shape (n,): the server halves of calls whose two halves share one id, as in Zipkin."""
         distinct, key = self.keys
-        called = np.zeros(len(distinct), np.bool_)
-        called[key[self.kind == SpanKind.CLIENT]] = True
+        called = mask_of(key[self.kind == SpanKind.CLIENT], len(distinct))
         served: Bool = called[key] & (self.kind == SpanKind.SERVER)
         return served
 
@@ -195,12 +201,3 @@ def text_codes(trace: Trace, name: str, rows: Int64) -> Int64:
 def combined(*columns: Int64) -> Int64:
     """A dense code for each distinct combination of values. The values must be at least -1."""
     return factorize(combine_codes(*columns))[1]
-
-
-def ordinals(key: NDArray[np.integer], seq: Int64) -> Int64:
-    """For each entry, the number of entries with the same key and an earlier seq."""
-    order = order_by(key, seq)
-    ordered = key[order]
-    ordinal = np.empty(len(key), np.int64)
-    ordinal[order] = np.arange(len(key)) - np.searchsorted(ordered, ordered)
-    return ordinal

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from tracekit.base.arrays import Rows, concat, isin
+from tracekit.base.arrays import Rows, isin, ordinals
 from tracekit.base.words import Style, clean, plain
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
@@ -40,11 +40,8 @@ def neighbourhood(execution: Execution, row: int, before: int = 12, after: int =
 
 
 def _first_of_each(execution: Execution, rows: Rows, count: int) -> Rows:
-    """The first `count` rows of each process. The rows must be grouped by process."""
-    process = execution.trace.process[rows]
-    begins = np.flatnonzero(np.diff(process, prepend=-1))
-    position = np.arange(len(rows)) - np.repeat(begins, np.diff(concat(begins, len(rows))))
-    return rows[position < count]
+    """The first `count` rows of each process."""
+    return rows[ordinals(execution.trace.process[rows]) < count]
 
 
 def lanes(

@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import concat, unique
+from tracekit.base.arrays import concat, max_by_group, min_by_group, unique
 from tracekit.base.statements import Assumed, Key, Statement, has_key, without_key, worded
 from tracekit.errors import TracekitError
 from tracekit.trace.building.vectors import VECTORS, reorder
@@ -302,8 +302,7 @@ def in_folder(trace: Trace) -> Trace:
 
 def first_seqs(trace: Trace) -> dict[str, int]:
     """Returns the smallest seq of each process that has events, in the order of the processes."""
-    first = np.full(len(trace.processes), np.iinfo(np.int64).max, np.int64)
-    np.minimum.at(first, trace.process, trace.seq)
+    first = min_by_group(trace.process, trace.seq, len(trace.processes), np.iinfo(np.int64).max)
     present = np.bincount(trace.process, minlength=len(trace.processes)) > 0
     return {name: int(first[code]) for code, name in enumerate(trace.processes) if present[code]}
 
@@ -337,8 +336,7 @@ def _require_continuation(traces: Sequence[Trace], exempt: set[str]) -> None:
     """
     spans: dict[str, list[tuple[int, int, Trace]]] = {}
     for trace in traces:
-        last = np.full(len(trace.processes), -1, np.int64)
-        np.maximum.at(last, trace.process, trace.seq)
+        last = max_by_group(trace.process, trace.seq, len(trace.processes), -1)
         for name, first in first_seqs(trace).items():
             spans.setdefault(name, []).append((first, int(last[trace.process_code(name)]), trace))
     for name, parts in spans.items():

@@ -20,7 +20,7 @@ import pyarrow.compute as pc
 from tracekit.analysis.ids.journal import Journal
 from tracekit.analysis.ids.labels import find_tags
 from tracekit.analysis.ids.owners import ROW_BITS, Mentions
-from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, min_by_group, unique
 from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.base.words import duration, long_duration
 from tracekit.inputs.lines.times import NEVER
@@ -200,8 +200,7 @@ class Order:
         begins late too.
         """
         journal = self.journal
-        starts = np.full(len(journal.writers), NEVER)
-        np.minimum.at(starts, journal.writer, journal.times)
+        starts = min_by_group(journal.writer, journal.times, len(journal.writers), NEVER)
         served = self.partners[isin(self.partners.ids, self.lines.ids)]
         asked = self._times[np.searchsorted(self.lines.ids, served.ids)]
         np.minimum.at(starts, journal.writer[served.rows], asked)

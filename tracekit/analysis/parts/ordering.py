@@ -14,7 +14,15 @@ from tracekit.analysis.parts.sample import CLOCKS
 from tracekit.analysis.parts.scratch import Scratch
 from tracekit.analysis.parts.shuffling import Shuffle, write_buckets
 from tracekit.analysis.parts.splitter import Labels
-from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, isin, order_by
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    concat,
+    inverse_permutation,
+    isin,
+    min_by_group,
+    order_by,
+)
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
 from tracekit.trace.join import concatenate
@@ -170,8 +178,7 @@ def must_wait(rows: Trace, following: Trace, horizon: int) -> Bool:
     process = rows.process[tail]
     has_id = ids.has(tail)
     while (early := ~waits[start:] & has_id & (kind == Kind.RECEIVE) & isin(message, unsent)).any():
-        first = np.full(len(rows.processes), len(rows))
-        np.minimum.at(first, process[early], tail[early])
+        first = min_by_group(process[early], tail[early], len(rows.processes), len(rows))
         waits[start:] |= tail >= first[process]
         unsent = message[waits[start:] & has_id & (kind == Kind.SEND)]
     return waits

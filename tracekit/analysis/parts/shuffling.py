@@ -24,7 +24,7 @@ from tracekit.analysis.parts.splitter import (
     all_columns,
     all_rows,
 )
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, max_by_group
 from tracekit.base.statements import Statement
 from tracekit.execution import Execution
 from tracekit.trace.trace import Outline, Trace
@@ -156,8 +156,7 @@ def part_of(rows: Trace, splitter: Splitter, job: Job) -> Trace:
     if splitter.rows is all_rows and splitter.columns is all_columns:  # It is the run itself.
         return without_columns(rows, [LOST])
     if job.outline.missing and (lost := rows.get(LOST)) is not None:
-        seen = np.zeros(len(rows.processes), np.int64)
-        np.maximum.at(seen, rows.process, lost.array)
+        seen = max_by_group(rows.process, lost.array, len(rows.processes), 0)
         early = (
             name
             for name, events in job.outline.missing.items()

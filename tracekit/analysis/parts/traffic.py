@@ -16,7 +16,7 @@ from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.scratch import StoredChunk
 from tracekit.analysis.parts.shuffling import load_part
 from tracekit.analysis.parts.splitter import Labels, Partitioner, Window, labels_of
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, isin, mask_of
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Key, Statement, Why
 from tracekit.execution import Execution
@@ -110,9 +110,7 @@ class SentIds:
 
 
 def _by_id(messages: Messages, rows: Int64) -> Bool:
-    chosen = np.zeros(int(messages.identity.max(initial=-1)) + 1, np.bool_)
-    chosen[messages.identity[rows]] = True
-    return chosen
+    return mask_of(messages.identity[rows], int(messages.identity.max(initial=-1)) + 1)
 
 
 @immutable

@@ -8,7 +8,7 @@ shows that its process records that sort, while having none shows nothing.
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, mask_of, unique
 from tracekit.checks.atomic_commit.transactions import (
     DECISION,
     VOTE,
@@ -126,9 +126,7 @@ def repeats(transactions: Transactions, decisions: Acts) -> Bool:
     same = (reports.value[report] == decisions.value[decision]) | (
         reports.value[report] == NOT_KNOWN
     )
-    repeated = np.zeros(len(decisions), np.bool_)
-    repeated[decision[same & (reports.at[report] <= decisions.at[decision])]] = True
-    return repeated
+    return mask_of(decision[same & (reports.at[report] <= decisions.at[decision])], len(decisions))
 
 
 # Where the absence of an event is evidence

@@ -8,7 +8,7 @@ cannot be told apart by counting, because a process may miss one, so the user ha
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, concat, unique
+from tracekit.base.arrays import Int64, concat, min_by_group, unique
 from tracekit.base.statements import Assumed
 from tracekit.checks.atomic_commit.transactions import DECISION, VOTE, Acts, Transactions
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
@@ -60,9 +60,7 @@ def _find_sign_of_rounds(transactions: Transactions, votes: Acts, decisions: Act
 
 def _find_first_by_process(transactions: Transactions, acts: Acts) -> Int64:
     """Returns the position of each process's first act, or one beyond all events."""
-    first = np.full(len(transactions.names), len(transactions.rows))
-    np.minimum.at(first, acts.process, acts.at)
-    return first
+    return min_by_group(acts.process, acts.at, len(transactions.names), len(transactions.rows))
 
 
 def _all_repeat(acts: Acts) -> bool:

@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, isin, mask_of, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
@@ -309,8 +309,7 @@ class Transactions(Timeline):
 
     def lost_message(self, parties: Parties) -> Bool:
         """Whether a message was lost that is about each transaction, or that names none."""
-        lost = np.zeros(len(self.rows), np.bool_)
-        lost[self.execution.messages.undelivered] = True
+        lost = mask_of(self.execution.messages.undelivered, len(self.rows))
         at = np.flatnonzero(lost[self.rows])
         ours = self.texts("name", lambda name: int(name.startswith("commit.")), at) != 0
         affected: Bool = isin(parties.txn, self.txn[at]) | (ours & (self.txn[at] < 0)).any()

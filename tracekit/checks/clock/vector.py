@@ -20,7 +20,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int8, Int64, difference, isin
+from tracekit.base.arrays import Bool, Int8, Int64, difference, isin, mask_of
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_map, slices
 from tracekit.base.words import count, listed
@@ -148,9 +148,7 @@ class VectorClocks(CountingClocks):
         offsets = self.column.bounds
         owner, at = expand_ranges(offsets[rows], offsets[rows + 1])
         nonzero = np.bincount(owner, weights=self.values[at] != 0, minlength=len(rows)) > 0
-        zero = np.zeros(len(among), np.bool_)
-        zero[rows[~nonzero]] = True
-        return zero
+        return mask_of(rows[~nonzero], len(among))
 
     def entries(self, rows: Int64, component: Int64) -> Int64:
         """One component of each vector; zero past the vector's end, and for the row -1."""

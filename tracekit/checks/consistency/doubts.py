@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, difference, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin, max_by_group, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import listed
@@ -155,9 +155,7 @@ def _event_times(execution: Execution) -> Int64:
 
 def _last_times(trace: Trace, time: Int64) -> Int64:
     """Shape (processes,): the time of each process's last event."""
-    last = np.full(len(trace.processes), ALWAYS)
-    np.maximum.at(last, trace.process, time)
-    return last
+    return max_by_group(trace.process, time, len(trace.processes), ALWAYS)
 
 
 def _skipped_rows_are_halves(execution: Execution) -> bool:

@@ -18,6 +18,8 @@ from tracekit.base.arrays import (
     concat,
     factorize,
     isin,
+    mask_of,
+    min_by_group,
     order_by,
     unique,
 )
@@ -79,9 +81,7 @@ class Subhistories:
 
     def having(self, chosen: Any) -> Bool:
         """Shape (keys,): which keys have any of the chosen entries."""
-        keys = np.zeros(len(self), np.bool_)
-        keys[self.key[chosen]] = True
-        return keys
+        return mask_of(self.key[chosen], len(self))
 
 
 def split_by_key(history: History) -> Subhistories:
@@ -152,8 +152,7 @@ def _latest_effects(subhistories: Subhistories, skew: int | None) -> Int64:
     found, written = np.split(factorize(pairs)[1], 2)
     end = actions.end.copy()
     for _ in range(LONGEST_CAS_CHAIN):
-        first_found = np.full(len(pairs), NEVER)
-        np.minimum.at(first_found, found, end)
+        first_found = min_by_group(found, end, len(pairs), NEVER)
         seen = first_found[written]
         limit = NEVER if skew is None else np.minimum(seen, NEVER - skew) + skew
         had_begun = actions.start <= limit

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, ordinals
 from tracekit.base.immutable import immutable
 from tracekit.checks.isolation.relations import Edges
 
@@ -85,13 +85,7 @@ class Choices:
 
         Ties go to the first.
         """
-        order = order_by(self.choice, cost)
-        choice = self.choice[order]
-        chosen = np.zeros(len(order), np.bool_)
-        chosen[order] = (
-            np.arange(len(order)) - np.searchsorted(choice, choice) < self.needed[choice]
-        )
-        return chosen
+        return ordinals(self.choice, cost) < self.needed[self.choice]
 
     def pruned(self, impossible: Bool) -> tuple[Edges, Choices]:
         """Removes impossible edges.

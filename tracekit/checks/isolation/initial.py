@@ -28,7 +28,7 @@ same rules for operations outside transactions.
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, min_by_group, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.consistency.doubts import doubts_of
@@ -180,6 +180,5 @@ def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int
 
 def before_changes(txns: Transactions, reads: MicroOps, changes: MicroOps) -> Bool:
     """Which reads began before any change of their key had committed."""
-    changed = np.full(len(txns.keys), NEVER)
-    np.minimum.at(changed, changes.key, txns.committed_by[changes.txn])
+    changed = min_by_group(changes.key, txns.committed_by[changes.txn], len(txns.keys), NEVER)
     return txns.start[reads.txn] <= changed[reads.key]

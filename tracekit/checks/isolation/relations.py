@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, concat, factorize
+from tracekit.base.arrays import Bool, concat, factorize, starts_run
 from tracekit.base.immutable import immutable
 from tracekit.checks.isolation.tables import Ints, Relation
 from tracekit.checks.isolation.transactions import MicroOps, Transactions
@@ -109,9 +109,7 @@ class Inferred:
 
 def begins_run(steps: MicroOps | Reads) -> Bool:
     """For steps sorted by key and `at`, which are the first of their transaction and key."""
-    begins = np.ones(len(steps), np.bool_)
-    begins[1:] = (steps.key[1:] != steps.key[:-1]) | (steps.txn[1:] != steps.txn[:-1])
-    return begins
+    return starts_run(steps.key, steps.txn)
 
 
 def run_starts(steps: MicroOps | Reads) -> Ints:

@@ -24,7 +24,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, mask_of, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.caveats import UNWRITTEN
 from tracekit.checks.consistency.history import history_of
@@ -324,9 +324,7 @@ def _find_types(txns: Transactions, steps: MicroOps) -> tuple[Bool, Bool]:
     """
 
     def as_mask(keys: Int64) -> Bool:
-        mask = np.zeros(len(txns.keys) + 1, np.bool_)
-        mask[keys] = True
-        return mask
+        return mask_of(keys, len(txns.keys) + 1)
 
     is_list = as_mask(steps.key[steps.f == F.APPEND])
     is_counter = as_mask(steps.key[steps.f == F.INCREMENT])

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, max_by_group
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.reigns import Reigns, next_stop
 from tracekit.checks.leaders.roles import Roles
@@ -159,8 +159,7 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
 def _never_answer(failed: Candidacies, asked: _Contacts, silent: Bool) -> Bool:
     """The requests to peers that answer in none of a candidate's many remaining attempts."""
     pair = factorize(combine_codes(failed.candidate[asked.candidacy], asked.peer))[1]
-    last_answered = np.full(len(asked), -1)
-    np.maximum.at(last_answered, pair[~silent], asked.candidacy[~silent])
+    last_answered = max_by_group(pair[~silent], asked.candidacy[~silent], len(asked), -1)
     in_vain = asked.candidacy > last_answered[pair]
     is_often: Bool = np.bincount(pair[in_vain], minlength=len(asked))[pair] >= MIN_RETRIES
     return in_vain & is_often

@@ -4,7 +4,7 @@ from typing import Literal
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, ends_run, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.roles import Roles
 from tracekit.checks.rules.facts import Facts
@@ -86,12 +86,6 @@ def times_of(view: Timeline) -> Int64:
     return np.where(view.present(clock), time.astype(np.int64) - origin, -1)
 
 
-def _ends_section(section: Int64) -> Bool:
-    """Which of some facts, sorted by section, are the last of their section."""
-    is_last: Bool = np.diff(section, append=-1) != 0
-    return is_last
-
-
 def next_stop(goes_on: Bool, at: Int64) -> Int64:
     """For each position, the next one that does not continue its state.
 
@@ -141,7 +135,7 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
 
     # A section's last reign may still go on if the leader's own log ends during it.
     is_from_own_log = order < len(at)
-    latest = order[_ends_section(section[order]) & is_from_own_log]
+    latest = order[ends_run(section[order]) & is_from_own_log]
     latest = latest[log_ends[latest]]
 
     # A log also ends when its process is killed. Later trouble suggests that.
@@ -161,7 +155,7 @@ def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
     victims = view.texts("fault.process", lambda name: view.codes.get(name, -1), kills)
 
     began = time[reigns.at]
-    is_last = _ends_section(view.sections.of(reigns.at))
+    is_last = ends_run(view.sections.of(reigns.at))
     next_began = np.where(is_last, np.iinfo(np.int64).max, np.roll(began, -1))
     first_kill = first_from(victims, time[kills], reigns.leader, began, "left")
     is_killed = (began >= 0) & (first_kill >= 0) & (time[kills[first_kill]] <= next_began)

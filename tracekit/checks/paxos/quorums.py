@@ -6,7 +6,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin, max_by_group
 from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, PaxosSteps
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, quorum, unless
 from tracekit.checks.rules.facts import NOT_KNOWN
@@ -58,8 +58,7 @@ def majority_accepted(paxos: Paxos, learned: PaxosSteps) -> Answers:
     # Any ballot that proposed the value may be the one that chose it.
     case, proposal = learned.join(paxos.proposals, "instance", "value")
     under_each_ballot = replace(learned[case], ballot=paxos.proposals.ballot[proposal])
-    answers = np.full(len(learned), NO)
-    np.maximum.at(answers, case, had_quorum(under_each_ballot))
+    answers = max_by_group(case, had_quorum(under_each_ballot), len(learned), NO)
 
     # So may a ballot that is not recorded.
     remaining = np.flatnonzero(answers == NO)

@@ -25,7 +25,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, mask_of, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
@@ -520,8 +520,7 @@ class Paxos(Timeline):
         steps = self.own(steps)
         step_row, request_row = steps.join(requests, "instance", "ballot")
         is_asked_by_other = steps.process[step_row] != requests.process[request_row]
-        is_for_other = np.zeros(len(steps), np.bool_)
-        is_for_other[step_row[is_asked_by_other]] = True
+        is_for_other = mask_of(step_row[is_asked_by_other], len(steps))
         if self.logging.is_free_form:  # A printed line need not say who asked.
             is_for_other |= self.among(self.gaps.declared_all)[steps.process]
 

@@ -7,7 +7,15 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, order_by, unique
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    combine_codes,
+    concat,
+    isin,
+    ordinals,
+    unique,
+)
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -166,10 +174,7 @@ class Pbft(Timeline):
     def _turn(self) -> Int64:
         is_receipt = self.kind(Kind.RECEIVE).astype(np.int64)
         channel = combine_codes(self.process, self.texts("name"), self.texts("peer"), is_receipt)
-        order = order_by(channel)
-        turn = np.empty(len(order), np.int64)
-        turn[order] = np.arange(1, len(order) + 1) - np.searchsorted(channel[order], channel[order])
-        return turn
+        return ordinals(channel) + 1
 
     def receipts(self, *names: str) -> Bool:
         """Which events receive a message with one of these names."""

@@ -14,7 +14,7 @@ from itertools import product
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, isin, max_by_group, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -188,9 +188,7 @@ def _count_signers(votes: Messages, step: Int64, steps: int) -> Int64:
     signer = np.where(votes.signer >= 0, votes.signer, -1 - votes.at)
     distinct = replace(votes, at=step, signer=signer).first("at", "signer", *stated)
     groups = distinct.per("at", *stated)
-    most = np.zeros(steps, np.int64)
-    np.maximum.at(most, groups.facts.at[groups.bounds[:-1]], np.diff(groups.bounds))
-    return most
+    return max_by_group(groups.facts.at[groups.bounds[:-1]], np.diff(groups.bounds), steps, 0)
 
 
 def _match(p: Pbft, steps: Messages, votes: Messages) -> tuple[Int64, Int64, Bool]:

@@ -22,6 +22,7 @@ from tracekit.base.arrays import (
     factorize,
     inverse_permutation,
     isin,
+    max_by_group,
     order_by,
 )
 from tracekit.base.statements import Statement, Why
@@ -243,8 +244,7 @@ class DescribedLogs:
         """The index of the last `committed` entry of each term, or 0. No server may remove it."""
         entries = self.committed.entry
         terms, codes = factorize(concat(term, self.logs.term_of(entries)))
-        last = np.zeros(len(terms), np.int64)
-        np.maximum.at(last, codes[len(term) :], self.logs.index_of(entries))
+        last = max_by_group(codes[len(term) :], self.logs.index_of(entries), len(terms), 0)
         return last[codes[: len(term)]]
 
     def ends_as_rebuilt(self, at: Int64) -> Bool:

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.base.arrays import Bool, Int64, factorize, min_by_group
 from tracekit.checks.raft.lives import (
     BOOTSTRAP,
     CLUSTER,
@@ -87,6 +87,5 @@ def _fresh_starts(trace: Trace, group: Int64, *, weakly: bool) -> Bool:
 
 def _earliest(owner: Int64, when: Int64, chosen: Bool) -> Int64:
     """For each row, when its owner has its first chosen row; `NEVER` if it has none."""
-    first = np.full(int(owner.max(initial=0)) + 1, NEVER)
-    np.minimum.at(first, owner[chosen], when[chosen])
+    first = min_by_group(owner[chosen], when[chosen], int(owner.max(initial=0)) + 1, NEVER)
     return first[owner]

@@ -15,7 +15,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, running_max_by_group
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.view import Raft
@@ -131,10 +131,7 @@ def _highest_before(entries: _Reach, commits: _Reach) -> Int64:
     if not len(commits) or not len(entries):
         return np.zeros(len(entries), np.int64)
     commits = commits.by("group", "term")
-    # Lift each group's ranks above all earlier ones, so that no maximum carries over.
-    indexes, rank = factorize(commits.index)
-    lift = commits.group * len(indexes)
-    highest = indexes[np.maximum.accumulate(lift + rank) - lift]
+    highest = running_max_by_group(commits.group, commits.index)
 
     codes = combine_codes(concat(commits.group, entries.group), concat(commits.term, entries.term))
     previous = np.searchsorted(codes[: len(commits)], codes[len(commits) :]) - 1

@@ -16,7 +16,7 @@ from typing import Protocol
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, mask_of, max_by_group, unique
 from tracekit.checks.rules.gaps import Gaps, are_among, pair_codes
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution
@@ -135,8 +135,7 @@ class AssumedWhole:
     @cached_property
     def _orphans(self) -> Bool:
         """By position, the receives whose sender is known and whose send is not recorded."""
-        orphans = np.zeros(len(self.timeline.rows), np.bool_)
-        orphans[self.execution.messages.orphans] = True
+        orphans = mask_of(self.execution.messages.orphans, len(self.timeline.rows))
         with_sender: Bool = orphans[self.timeline.rows] & (self.timeline.peer >= 0)
         return with_sender
 
@@ -181,8 +180,7 @@ class AssumedWhole:
         channels, channel = factorize(
             pair_codes(timeline.peer[receives], timeline.process[receives])
         )
-        last_matched = np.full(len(channels), -1)
-        np.maximum.at(last_matched, channel[len(at) :], matched)
+        last_matched = max_by_group(channel[len(at) :], matched, len(channels), -1)
         latest = last_matched[channel[: len(at)]]
         return (latest >= 0) & (latest < at)
 

@@ -19,7 +19,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, order_by, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, max_by_group, order_by, unique
 from tracekit.execution import Execution
 
 
@@ -122,9 +122,7 @@ class Sections:
 
     def maximum(self, at: Int64, values: Int64) -> Int64:
         """The highest value of these events in each section, but at least -1."""
-        highest = np.full(len(self), -1)
-        np.maximum.at(highest, self.of(at), values)
-        return highest
+        return max_by_group(self.of(at), values, len(self), -1)
 
     # One answer for all sections
 

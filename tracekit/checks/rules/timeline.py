@@ -39,7 +39,17 @@ from typing import Any, Self
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, concat, factorize, inverse_permutation, isin, order_by
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    concat,
+    factorize,
+    inverse_permutation,
+    isin,
+    mask_of,
+    order_by,
+    running_max_by_group,
+)
 from tracekit.base.arrow_functions import call_function
 from tracekit.base.packed import Expanding, Packed, in_runs
 from tracekit.base.statements import Statement, Why
@@ -59,8 +69,7 @@ from tracekit.trace.values.code_places import place_of
 def _by_position(execution: Execution) -> tuple[Int64, Int64 | Packed, Bool]:
     """The `process`, `begin` and `first` of `Timeline`. All families share them."""
     starts = execution.program_order.starts
-    first = np.zeros(starts[-1], np.bool_)
-    first[starts[:-1][np.diff(starts) > 0]] = True
+    first = mask_of(starts[:-1][np.diff(starts) > 0], starts[-1])
     sizes = np.diff(starts)
     return np.repeat(np.arange(len(sizes)), sizes), in_runs(np.repeat(starts[:-1], sizes)), first
 
@@ -384,11 +393,7 @@ class Timeline:
     def running_max(self, values: Int64) -> Int64:
         """The largest value so far within each process."""
         if len(self.sections) > 1:  # Many processes with few events each are not worth a loop.
-            distinct, rank = factorize(values)
-            # Lift each process's ranks above all earlier ones, so that no maximum carries over.
-            lift = self.process * len(distinct)
-            highest_rank = np.maximum.accumulate(lift + rank) - lift
-            return distinct[highest_rank].astype(values.dtype, copy=False)
+            return running_max_by_group(self.process, values)
         maxima = np.empty_like(values)
         for start, end in pairwise(concat(np.flatnonzero(self.first), len(maxima)).tolist()):
             maxima[start:end] = np.maximum.accumulate(values[start:end])

@@ -5,7 +5,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, factorize
+from tracekit.base.arrays import Bool, Int64, concat, running_max_by_group
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.rule import Finding, every, never, together
@@ -137,10 +137,7 @@ def _judge_starts(machines: Machines, spans: Spans) -> Finding:
 def _find_highest_before(index: Int64, replica: Int64) -> Int64:
     """Returns the highest index of each step's replica before that step, or -1."""
     is_first = concat(True, np.diff(replica) != 0)
-    distinct, rank = factorize(np.where(is_first, -1, np.roll(index, 1)))
-    floor = np.cumsum(is_first) * len(distinct)
-    highest: Int64 = distinct[np.maximum.accumulate(floor + rank) - floor]
-    return highest
+    return running_max_by_group(np.cumsum(is_first), np.where(is_first, -1, np.roll(index, 1)))
 
 
 def _skips_commands(machines: Machines, cases: Spans) -> Bool:

@@ -29,7 +29,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, min_by_group, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.rule import Finding, never
 from tracekit.checks.snapshot.global_state import forbid_crossings
@@ -85,8 +85,7 @@ def are_logged_last(s: Snapshots, states: Int64) -> bool:
     This happens when processes print their states at exit. The position of such a line does not
     show when the state was recorded.
     """
-    first_state = np.full(len(s.names), UNRECORDED)
-    np.minimum.at(first_state, s.process[states], states)
+    first_state = min_by_group(s.process[states], states, len(s.names), UNRECORDED)
     steps = concat(s.computation.at, s.computation.end)
     return bool((steps < first_state[s.process[steps]]).all())
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, difference, isin
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin, max_by_group
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
@@ -138,8 +138,7 @@ def _colors_at_ends(s: Snapshots) -> tuple[Int64, Int64]:
     An end that cannot be judged gets the color of the message, so that it breaks no rule.
     """
     states = s.notes["sender_recorded"]
-    turns_to = np.zeros(len(s.rows), np.int64)
-    np.maximum.at(turns_to, s.end_of_state(states.at), states.snapshot)
+    turns_to = max_by_group(s.end_of_state(states.at), states.snapshot, len(s.rows), 0)
     process_color = s.running_max(turns_to)
 
     messages = s.computation

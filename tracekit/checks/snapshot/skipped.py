@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin
+from tracekit.base.arrays import Bool, Int64, concat, isin, max_by_group
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.reading import EVENTS, RECORD, Snapshots
@@ -42,8 +42,7 @@ class LaterActivity:
         return is_abandoned
 
     def _is_followed(self, at: Int64, events: Int64) -> Bool:
-        last = np.full(len(self.s.names), -1)
-        np.maximum.at(last, self.s.process[events], events)
+        last = max_by_group(self.s.process[events], events, len(self.s.names), -1)
         is_followed: Bool = at < last[self.s.process.take(at, mode="clip")]
         return is_followed
 
@@ -54,8 +53,7 @@ def last_marker(c: Channels) -> Int64:
     Many programs log the states of their channels only then.
     """
     _, receiver = np.unique(c.codes("snapshot", "receiver"), return_inverse=True)
-    last = np.full(len(c), -1)
-    np.maximum.at(last, receiver, np.maximum(c.marker_received, c.receiver_recorded))
+    last = max_by_group(receiver, np.maximum(c.marker_received, c.receiver_recorded), len(c), -1)
     return last[receiver]
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, isin
+from tracekit.base.arrays import Bool, isin, mask_of
 from tracekit.checks.isolation.transactions import F
 from tracekit.checks.isolation.versions import Versions
 from tracekit.execution import Execution
@@ -51,8 +51,7 @@ def _surroundings(pinned: Bool, among: Bool) -> Iterator[Bool]:
     radius = FIRST_RADIUS
     most = min(len(rows) - 1, MAX_SHARE * len(pinned))
     while len(marks) and np.count_nonzero(near := distance <= radius) <= most:
-        kept = np.zeros(len(pinned), np.bool_)
-        kept[rows[near]] = True
+        kept = mask_of(rows[near], len(pinned))
         yield kept
         radius *= 2
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, min_by_group
 from tracekit.history.models.values import ABSENT, Values
 from tracekit.history.operations import NEVER, Operations
 
@@ -73,8 +73,7 @@ def are_old_values(operations: Operations, writes: Bool, given: Int64, returned:
         return False
     pairs = combine_codes(np.tile(operations.keys[0], 2), np.concatenate([given, returned]))
     written, result = np.split(factorize(pairs)[1], 2)
-    first_write = np.full(len(pairs), NEVER)
-    np.minimum.at(first_write, written, operations.start)
+    first_write = min_by_group(written, operations.start, len(pairs), NEVER)
     was_written = other & (first_write[result] <= operations.end)
     return bool(2 * was_written.sum() >= other.sum())
 

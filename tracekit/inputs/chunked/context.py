@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, concat, unique
+from tracekit.base.arrays import Bool, Int64, concat, mask_of, unique
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching, numbers_of
 from tracekit.trace.schema import Kind, Type
 from tracekit.trace.trace import DIGITS, MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace
@@ -128,16 +128,14 @@ def _with_whole_calls(trace: Trace, rows: Int64) -> Int64:
     invokes = trace.is_kind(Kind.INVOKE)
     if not invokes.any():
         return rows
-    is_chosen = np.zeros(len(trace.processes), np.bool_)
-    is_chosen[trace.process[rows]] = True
+    is_chosen = mask_of(trace.process[rows], len(trace.processes))
     order = np.flatnonzero(
         is_chosen[trace.process] & trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
     )
     order = order[
         np.argsort(trace.process[order].astype(np.min_scalar_type(len(is_chosen))), kind="stable")
     ]
-    is_example = np.zeros(len(trace), np.bool_)
-    is_example[rows] = True
+    is_example = mask_of(rows, len(trace))
     calls = order[:-1]
     responses = order[1:]
     pairs = np.flatnonzero(is_example[calls] | is_example[responses])

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, concat, isin, unique
+from tracekit.base.arrays import Int64, concat, isin, max_by_group, unique
 from tracekit.base.locations import parse_error_place
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.ordering import doubt_chunk
@@ -240,8 +240,7 @@ def _are_interleaved(reading: Reading, scope: ChunkScope) -> bool:
         return False
 
     # Only the order within each process matters.
-    last_earlier_row = np.full(len(trace.processes), -1)
-    np.maximum.at(last_earlier_row, trace.process[earlier], earlier)
+    last_earlier_row = max_by_group(trace.process[earlier], earlier, len(trace.processes), -1)
     return bool((new < last_earlier_row[trace.process[new]]).any())
 
 

@@ -10,7 +10,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, min_by_group, order_by, ordinals
 from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
@@ -188,7 +188,7 @@ def order_by_clocks(
     return Ordered(
         names,
         Column(process, None, pa.array(names, pa.string())),
-        Column(_sequence_numbers(process, own)),
+        Column(ordinals(process, own)),
         _to_lists(clocks, component, at),
         own,
         (*_describe_convention(names, process, own),),
@@ -199,14 +199,6 @@ def _in_order_of_appearance(hosts: Column) -> list[str]:
     assert hosts.texts is not None, "hosts are text"
     codes, first = np.unique(hosts.array, return_index=True)
     return [hosts.text(int(code)) for code in codes[np.argsort(first)]]
-
-
-def _sequence_numbers(process: NDArray[np.int32], own: Int64) -> Int64:
-    order = order_by(process, own, np.arange(len(own)))
-    starts = np.searchsorted(process[order], process[order])
-    seq = np.empty(len(own), np.int64)
-    seq[order] = np.arange(len(own)) - starts
-    return seq
 
 
 def _to_lists(clocks: Clocks, component: NDArray[np.int32], at: str) -> ListColumn:
@@ -244,8 +236,7 @@ def _describe_convention(
     """Describes how the file numbers a process's own events."""
     if not len(own):
         return ()
-    first = np.full(len(names), np.iinfo(np.int64).max)
-    np.minimum.at(first, process, own)
+    first = min_by_group(process, own, len(names), np.iinfo(np.int64).max)
     starts = np.unique(first[np.unique(process)]).tolist()
     if len(starts) == 1:
         what = f"{starts[0]}"

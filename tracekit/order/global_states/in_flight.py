@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, mask_of, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.order.happens_before import HappensBefore
@@ -41,8 +41,7 @@ def flights(order: HappensBefore) -> Flights:
     arrived = messages.send_of >= 0
     arrived[messages.repeated] = False
     receives = np.flatnonzero(arrived)
-    joined = np.zeros(len(trace), np.bool_)
-    joined[messages.send_of[messages.send_of >= 0]] = True
+    joined = mask_of(messages.send_of[messages.send_of >= 0], len(trace))
     lost = np.flatnonzero((trace.kind == Kind.SEND) & ~joined)
     peer = trace.get("peer")
     if peer is None:

@@ -5,7 +5,7 @@ All those sends are one event.
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, mask_of, order_by
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -68,6 +68,4 @@ def _are_alike(trace: Trace, rows: Int64, others: Int64) -> Bool:
 
 
 def _is_first(codes: Int64) -> Bool:
-    is_first = np.zeros(len(codes), np.bool_)
-    is_first[np.unique(codes, return_index=True)[1]] = True
-    return is_first
+    return mask_of(np.unique(codes, return_index=True)[1], len(codes))

@@ -34,7 +34,7 @@ from enum import Enum, auto
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, order_by
+from tracekit.base.arrays import Bool, Int64, concat, mask_of, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import facts_of
 from tracekit.kernels.engine import kernels
@@ -160,8 +160,7 @@ def _messages_refute_one_clock(order: HappensBefore, processes: Int64) -> bool:
     backwards = timed & (time.array[edges.targets] < time.array[edges.sources])
     if timed.all() and not backwards.any():
         return False
-    compared = np.zeros(len(trace.processes), np.bool_)
-    compared[processes] = True
+    compared = mask_of(processes, len(trace.processes))
     is_followed = compared[trace.process] & time.filled & (trace.kind != Kind.FAULT)
     if (backwards & is_followed[edges.sources] & is_followed[edges.targets]).any():
         return True

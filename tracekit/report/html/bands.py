@@ -5,7 +5,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Rows, order_by
+from tracekit.base.arrays import Rows, order_by, starts_run
 from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
 from tracekit.order.faults.episodes import FAULTS, episodes
@@ -77,9 +77,7 @@ def phase_changes(execution: Execution) -> Changes | None:
         leads &= ~find_vanished_leaders(execution)[rows]
 
     process = trace.process[rows]
-    is_change = np.ones(len(rows), np.bool_)
-    is_change[1:] = process[1:] != process[:-1]
-    is_change[1:] |= number[1:] != number[:-1]
+    is_change = starts_run(process, number)
     is_change[1:] |= leads[1:] != leads[:-1]
 
     changes = np.flatnonzero(is_change & ((number >= 0) | is_crash))

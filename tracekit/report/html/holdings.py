@@ -5,7 +5,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import concat, isin
+from tracekit.base.arrays import concat, isin, min_by_group
 from tracekit.order.physical_clocks.shared_clock import MAX_READING
 from tracekit.registry import checks_about
 from tracekit.report.html.columns import Columns
@@ -81,6 +81,4 @@ def _ends(columns: Columns, source: Holdings) -> NDArray[np.float64]:
             expiry, position[ends.since], np.where(ends.until >= 0, position[ends.until], n)
         )
         at = np.where(np.abs(ends.early) < MAX_READING, expiry, at)
-    first = np.full(len(source), np.inf)
-    np.minimum.at(first, ends.holding, at)
-    return first
+    return min_by_group(ends.holding, at, len(source), np.inf)

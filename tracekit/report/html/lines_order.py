@@ -15,6 +15,7 @@ from tracekit.base.arrays import (
     concat_integers,
     factorize,
     inverse_permutation,
+    max_by_group,
     order_by,
 )
 from tracekit.base.immutable import immutable
@@ -58,8 +59,7 @@ def merge(files: Sequence[FileLines], execution: Execution) -> Merged:
     anchors = []
     times = []
     for file in files:
-        own_event = np.full(len(file.numbers), -1)
-        np.maximum.at(own_event, file.line_of_row, position[file.rows])
+        own_event = max_by_group(file.line_of_row, position[file.rows], len(file.numbers), -1)
         times.append(_fill_times(clock.convert(file), own_event >= 0))
         anchors.append(_find_anchors(own_event, times[-1], clock))
 

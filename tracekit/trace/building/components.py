@@ -14,7 +14,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by, unique
+from tracekit.base.arrays import Bool, Int64, order_by, ordinals, unique
 from tracekit.base.statements import Assumed, Key, Statement, has_key, without_key
 from tracekit.base.words import listed, shorten
 from tracekit.trace.building.vectors import UNNAMED, as_matrix, require_room
@@ -60,8 +60,7 @@ def _first_rows(trace: Trace, clocks: ListColumn) -> Int64:
     """Returns the first rows of each process that have a clock, in the order of its events."""
     rows = np.flatnonzero(_has_clock(trace, clocks))
     rows = rows[order_by(trace.process[rows], trace.seq[rows])]
-    process = trace.process[rows]
-    position = np.arange(len(rows)) - np.searchsorted(process, process)
+    position = ordinals(trace.process[rows])
     return rows[position < max(MIN_PER_PROCESS, SAMPLE // max(1, len(trace.processes)))]
 
 

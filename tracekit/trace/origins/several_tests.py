@@ -5,12 +5,10 @@ The run stores this by line number, so that it can still be taken apart after a 
 
 from dataclasses import asdict, replace
 from functools import partial
-from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, order_by, unique
+from tracekit.base.arrays import Bool, Int64, order_by, ordinals, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Key, without_key
 from tracekit.trace.columns import Column
@@ -93,7 +91,7 @@ def take_stretches(trace: Trace, several: SeveralTests, is_kept: Bool) -> Trace:
 
 def _select(several: SeveralTests, is_kept: Bool, trace: Trace) -> Trace:
     part = trace.select(is_kept[several.find_stretches(trace)])
-    part = replace(part, seq=_count_within(part.process, part.seq))
+    part = replace(part, seq=ordinals(part.process, part.seq))
     if "vclock" not in part:  # The other tests' servers must not count toward a majority.
         codes, process = np.unique(part.process, return_inverse=True)
         names = tuple(part.processes[code] for code in codes.tolist())
@@ -104,14 +102,6 @@ def _select(several: SeveralTests, is_kept: Bool, trace: Trace) -> Trace:
     return as_one_test(part)
 
 
-def _count_within(groups: NDArray[Any], ranks: Int64) -> Int64:
-    """Numbers the members of each group from 0, by their ranks."""
-    order = order_by(groups, ranks)
-    numbers = np.empty(len(order), np.int64)
-    numbers[order] = np.arange(len(order)) - np.searchsorted(groups[order], groups[order])
-    return numbers
-
-
 def with_names_from(whole: Trace, part: Trace) -> Trace:
     """Gives each event of a part the name that the event of its line has in the whole run."""
     codes = np.array([whole.process_code(name) for name in part.processes], np.int64)
@@ -119,7 +109,7 @@ def with_names_from(whole: Trace, part: Trace) -> Trace:
     known = whole.process.astype(np.int64) << LINE_BITS | _get_lines(whole)
     order = order_by(known, whole.seq)
     # One line may give several events.
-    positions = np.searchsorted(known[order], places) + _count_within(places, part.seq)
+    positions = np.searchsorted(known[order], places) + ordinals(places, part.seq)
     numbers = whole.run_seq[order[np.minimum(positions, len(order) - 1)]]
     part = replace(part, columns={**part.columns, RUN_SEQ: Column(numbers)})
     return replace(part, run=part.run.with_mark(ONE_OF_SEVERAL))

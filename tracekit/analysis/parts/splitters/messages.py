@@ -19,7 +19,7 @@ from tracekit.analysis.parts.splitter import (
     last_of_each,
 )
 from tracekit.analysis.parts.splitters.choosing import columns, has_ids
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, mask_of, order_by
 from tracekit.checks.channel.rules import Channels
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import SAME_LINE, Trace
@@ -33,9 +33,7 @@ SEND = Forgotten("the send of its message")
 
 def mask(window: Window, *rows: Int64) -> Bool:
     """Turns rows into a mask."""
-    chosen = np.zeros(len(window.new), np.bool_)
-    chosen[np.concatenate(rows)] = True
-    return chosen
+    return mask_of(np.concatenate(rows), len(window.new))
 
 
 def with_messages(window: Window, chosen: Bool) -> Bool:

@@ -29,6 +29,7 @@ from tracekit.base.arrays import (
     concat,
     factorize,
     isin,
+    max_by_group,
     order_by,
     unique,
 )
@@ -199,12 +200,10 @@ def _past(history: History, limit: Int64) -> _Past:
         blind & (history.operations.outcome[actions.operation] == Outcome.OK) & (end < limit[key])
     )
     can_fence &= distinct if distinct.all() else distinct | _overlaps_nothing(history, key, end)
-    fence = np.full(keys, NO_FENCE)
-    np.maximum.at(fence, key[can_fence], actions.start[can_fence])
+    fence = max_by_group(key[can_fence], actions.start[can_fence], keys, NO_FENCE)
 
     value = np.where(updates, stored, expected)
-    last_use = np.full(len(values), NO_FENCE)
-    np.maximum.at(last_use, value[known], end[known])
+    last_use = max_by_group(value[known], end[known], len(values), NO_FENCE)
     forgotten = known & (np.where(distinct, last_use[value], end) < fence[key])
     unknown = ~known & (actions.start < fence[key])
     was_seen = isin(stored, expected[forgotten & (actions.equals != ANY)])

@@ -26,7 +26,7 @@ from tracekit.analysis.stall import (
     State,
 )
 from tracekit.analysis.summary.panics import read_stack
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, isin, max_by_group
 from tracekit.base.words import count, listed, with_subjects
 from tracekit.checks.leaders import signs
 from tracekit.checks.leaders.availability import DETECTION_NS, TAKEOVER_NS
@@ -133,8 +133,7 @@ def _is_new(period: Period) -> bool:
     if period.new >= 0 and 0 <= period.availability.reigns.term[period.new] <= 1:
         return True
     starts = period.signs[period.signs.shows == signs.State.STARTING]
-    last_start = np.full(len(view.names), -1)
-    np.maximum.at(last_start, starts.server, period.time[starts.at])
+    last_start = max_by_group(starts.server, period.time[starts.at], len(view.names), -1)
     is_first_life = period.time >= last_start[view.process]
     return bool(
         (view.named("raft.bootstrap") & is_first_life & (period.time <= period.to_ns)).any()

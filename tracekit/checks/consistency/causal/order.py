@@ -40,7 +40,9 @@ from tracekit.base.arrays import (
     combine_codes,
     concat,
     inverse_permutation,
+    mask_of,
     order_by,
+    starts_run,
     unique,
 )
 from tracekit.base.immutable import immutable
@@ -445,8 +447,7 @@ def causal_order_of(execution: Execution) -> CausalOrder:
     extra = chains.branches
     if causality != "sessions":
         messages, doubt = _message_edges(execution, chains)
-        clocked = np.zeros(len(chains.nodes), np.bool_)
-        clocked[chains.entry[messages.start]] = True
+        clocked = mask_of(chains.entry[messages.start], len(chains.nodes))
         chains = chains_with_clocks(chains.history, clocked)
         extra = chains.branches + messages
         if causality == "both":
@@ -532,6 +533,5 @@ def _edges_from_chain(
     head = nodes[learns]
 
     # Session order implies an edge from the same operation to a later node of the same chain.
-    is_new = np.ones(len(head), np.bool_)
-    is_new[1:] = (tail[1:] != tail[:-1]) | (chain_of_node[head[1:]] != chain_of_node[head[:-1]])
+    is_new = starts_run(tail, chain_of_node[head])
     return tail[is_new], head[is_new]

@@ -32,7 +32,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int32, Int64, order_by, unique
+from tracekit.base.arrays import Bool, Int32, Int64, order_by, starts_run, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.digraph import adjacency, narrow
@@ -217,8 +217,7 @@ def index_writes(
     order = order_by(key, chain, node)
     key = key[order]
     chain = chain[order]
-    first = np.ones(len(order), np.bool_)
-    first[1:] = (key[1:] != key[:-1]) | (chain[1:] != chain[:-1])
+    first = starts_run(key, chain)
     at = np.flatnonzero(first)
     groups = np.empty((len(at) + 1, 2), np.int32)
     groups[:-1, 0] = chain[at]

@@ -5,7 +5,7 @@ from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int32, Int64, ends_run, isin, mask_of, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import duration
@@ -73,9 +73,7 @@ class FinalReads:
 
     def latest(self) -> FinalReads:
         """Keeps only each replica's last read of each key."""
-        last = np.ones(len(self.entry), np.bool_)
-        last[:-1] = (self.key[1:] != self.key[:-1]) | (self.replica[1:] != self.replica[:-1])
-        return self.keep(last)
+        return self.keep(ends_run(self.key, self.replica))
 
     def at_rest(self) -> FinalReads:
         """Keeps only the reads that began after all writes of all keys had finished."""
@@ -114,8 +112,7 @@ def final_reads(history: SessionHistory, margin: int) -> FinalReads:
     key_of, _ = operations.keys
     is_write, unclear = find_writes(operations)
     has_write = np.bincount(key_of[is_write], minlength=key_count) > 0
-    has_value = np.zeros(key_count, np.bool_)
-    has_value[sessions.key[~isin(sessions.value, sessions.initial)]] = True
+    has_value = mask_of(sessions.key[~isin(sessions.value, sessions.initial)], key_count)
 
     # A write that failed may still have left its value at some replica.
     may_have_leaked = ~are_reads(operations) & (operations.outcome == Outcome.FAIL)
@@ -125,8 +122,7 @@ def final_reads(history: SessionHistory, margin: int) -> FinalReads:
     last_write, finished = _find_last_writes(operations, writes)
 
     # These keys have certainly lost their initial value.
-    has_changed = np.zeros(key_count, np.bool_)
-    has_changed[key_of[writes[is_acknowledged]]] = True
+    has_changed = mask_of(key_of[writes[is_acknowledged]], key_count)
     was_used = has_changed | (np.bincount(sessions.key, minlength=key_count) > 0)
     has_changed[sessions.key[sessions.write & isin(sessions.value, sessions.initial)]] = False
     has_changed[sessions.unclear_keys] = False  # The updates may add up to the initial value.

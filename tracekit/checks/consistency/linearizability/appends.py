@@ -24,6 +24,7 @@ from tracekit.base.arrays import (
     concat,
     factorize,
     inverse_permutation,
+    min_by_group,
     order_by,
     unique,
 )
@@ -174,8 +175,7 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
     root[alone] = alone
     is_read = np.repeat(np.arange(len(bounds) - 1) % layout.KINDS == layout.READ, np.diff(bounds))
     unexplained = alone[is_read[alone]]
-    conflict = np.full(len(subhistories), NEVER)
-    np.minimum.at(conflict, key[unexplained], start[unexplained])
+    conflict = min_by_group(key[unexplained], start[unexplained], len(subhistories), NEVER)
 
     # A chain's zone lies between its first end and its last start.
     roots = np.flatnonzero(root == np.arange(len(root)))

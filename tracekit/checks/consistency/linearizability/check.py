@@ -33,7 +33,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin
+from tracekit.base.arrays import Bool, Int64, difference, isin, mask_of
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration, listed
@@ -182,8 +182,7 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
     for operations, code, what in _classify_unclear(subhistories):
         if not len(operations):
             continue
-        keys = np.zeros(key_count, np.bool_)
-        keys[key_of[operations]] = True
+        keys = mask_of(key_of[operations], key_count)
         subject = f"{count(len(operations), 'operation')} {what}"
         are_lost = code is Why.EVENTS_MISSING
 

@@ -16,7 +16,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin, order_by, ordinals
 from tracekit.checks.consistency.linearizability import methods
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.linearizability.search.core import relax
@@ -94,9 +94,7 @@ def _violated_part(key: Subhistories, is_shown: Bool) -> Subhistories | None:
     else:
         # Each operation of the witness can use only one of them.
         alike = combine_codes(actions.effect, actions.argument, actions.start, actions.end)
-        order = order_by(alike)
-        rank = np.arange(len(alike)) - np.searchsorted(alike[order], alike[order])
-        is_needed[order[rank > is_shown.sum()]] = False
+        is_needed[ordinals(alike) > is_shown.sum()] = False
 
     quicker = select_entries(replace(key, actions=actions), is_shown | is_needed)
     if exhaustive.decide(quicker, Budget(BUDGET_S)).broken:

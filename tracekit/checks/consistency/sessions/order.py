@@ -12,9 +12,19 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int32, Int64, factorize, inverse_permutation, order_by
+from tracekit.base.arrays import (
+    Bool,
+    Int32,
+    Int64,
+    ends_run,
+    factorize,
+    inverse_permutation,
+    order_by,
+    starts_run,
+)
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.digraph import adjacency
+from tracekit.checks.rules.facts import expand_ranges
 from tracekit.history.sessions import INITIAL, Sessions
 from tracekit.kernels.engine import kernels
 
@@ -130,9 +140,7 @@ class SessionKeyIndex:
         """Sorts the entries. O(n log n)."""
         code = sessions.session.astype(np.int64) * len(sessions.names) + sessions.key
         entry = order_by(code)
-        code = code[entry]
-        first = np.ones(len(code), np.bool_)
-        first[1:] = code[1:] != code[:-1]
+        first = starts_run(code[entry])
         return cls(entry, np.maximum.accumulate(np.where(first, np.arange(len(code)), 0)))
 
     def previous(self, chosen: Bool) -> Int64:
@@ -318,20 +326,16 @@ def _overwritten_own_writes(
     latest = order_by(written, reads)
     reads = reads[latest]
     written = written[latest]
-    final = np.ones(len(written), np.bool_)
-    final[:-1] = written[1:] != written[:-1]
+    final = ends_run(written)
     reads = reads[final]
     written = written[final]
     until = last[reads]
     # A write of another group lies after the read, so it changes nothing.
     until[:-1] = np.minimum(until[:-1], written[1:])
     rank = np.cumsum(own)
-    count = np.maximum(rank[until] - rank[written], 0)
-    own_writes = np.flatnonzero(own)
-    first = np.repeat(rank[written], count)  # The own write after the one with rank i is mine[i].
-    offset = np.arange(len(first)) - np.repeat(np.cumsum(count) - count, count)
-    between = own_writes[first + offset]
-    return entry[between], entry[np.repeat(written, count)], entry[np.repeat(reads, count)]
+    case, ranks = expand_ranges(rank[written], rank[until])
+    between = np.flatnonzero(own)[ranks]  # This is the own write after the one with each rank.
+    return entry[between], entry[written[case]], entry[reads[case]]
 
 
 def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list[Int64]]:

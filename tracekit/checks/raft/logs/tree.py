@@ -31,7 +31,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, mask_of
 from tracekit.base.immutable import immutable
 from tracekit.base.packed import Expanding, in_runs
 from tracekit.checks.raft.logs.changes import read_changes
@@ -132,8 +132,7 @@ class EntryTree:
         self._terms = concat(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
         log = np.full(len(raft.rows), -1, raft.narrow)
         floor = np.ones(len(raft.rows), raft.narrow)
-        self.changed = np.zeros(len(raft.rows), np.bool_)
-        self.changed[at] = True
+        self.changed = mask_of(at, len(raft.rows))
         log[at] = states[:, LOG]
         floor[at] = states[:, FLOOR]
         self.log, self.floor = (

@@ -8,7 +8,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, order_by, ordinals
 from tracekit.base.immutable import immutable
 from tracekit.base.words import clean, shorten
 from tracekit.english.headers import shorten_line
@@ -19,7 +19,6 @@ from tracekit.inputs.read.records.finding import read_json_records
 from tracekit.inputs.read.tables.header import Header
 from tracekit.inputs.read.tables.records import SAMPLE, RecordTable, describe_filled
 from tracekit.inputs.read.tables.table import LogTable
-from tracekit.trace.building.assemble import file_order
 from tracekit.trace.provenance.accounts import Shape
 
 
@@ -122,10 +121,7 @@ def latest(chosen: Bool, groups: NDArray[Any]) -> Int64:
 
 def count_within(*keys: NDArray[Any]) -> Int64:
     """Numbers the rows that agree in all keys, from 1."""
-    if not len(keys[0]):
-        return np.zeros(0, np.int64)
-    distinct, groups = factorize(combine_codes(*keys))
-    return file_order(groups.astype(np.int32), len(distinct)) + 1
+    return ordinals(combine_codes(*keys)) + 1
 
 
 def scatter(parts: Sequence[tuple[Int64, Values]], size: int) -> Values:

@@ -21,7 +21,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.arrays import Bool, Int64, concat, mask_of
 from tracekit.base.statements import Assumed
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
@@ -325,8 +325,7 @@ def _validate_events(
     host = np.array([code.get(name, -1) for name in hosts.texts.to_pylist()] + [-1], np.int32)[
         hosts.array
     ]
-    own = np.zeros(len(hosts), np.bool_)
-    own[clocks.row[np.repeat(host, clocks.lengths) == clocks.name]] = True
+    own = mask_of(clocks.row[np.repeat(host, clocks.lengths) == clocks.name], len(hosts))
     good = np.ones(len(hosts), np.bool_)
     for mask, reason in (
         (~hosts.filled, "the event has no host"),

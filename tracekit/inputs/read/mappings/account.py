@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.arrays import Bool, Int64, concat, mask_of
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import first_line
 from tracekit.inputs.parse.lines import joined_lines
@@ -117,7 +117,7 @@ def keep_understood(
     named = columns["process"].present & ~columns["process"].among(("",))
     valid = named & columns["kind"].among(KINDS)
     content = valid & with_content(columns)
-    if content.all() and UNFITTED not in table.columns and _rows_with(events.rows, size).all():
+    if content.all() and UNFITTED not in table.columns and mask_of(events.rows, size).all():
         ledger.use(table.lines)
         return events
     if UNFITTED in table.columns:
@@ -125,8 +125,8 @@ def keep_understood(
     else:
         unfitted = np.zeros(size, np.bool_)
 
-    has_event = _rows_with(events.rows[valid], size)
-    has_content = _rows_with(events.rows[content], size)
+    has_event = mask_of(events.rows[valid], size)
+    has_content = mask_of(events.rows[content], size)
     if any(source.target == "transaction" for source in mapping.operation):
         sources_of_f = [source for source in mapping.operation if source.target == "f"]
         has_event |= apply(table, sources_of_f)["f"].present
@@ -150,12 +150,6 @@ def keep_understood(
     rows = np.flatnonzero(valid)
     columns = {name: values.only(valid).take(rows) for name, values in columns.items()}
     return replace(events, rows=events.rows[rows], columns=columns)
-
-
-def _rows_with(rows: Int64, size: int) -> Bool:
-    chosen = np.zeros(size, np.bool_)
-    chosen[rows] = True
-    return chosen
 
 
 def _is_content(target: str) -> bool:
@@ -226,7 +220,7 @@ def _enter_unused(
         skip_rows(part, rest & (reasons[rows] == code), ledger, reason)
     doubtful = rows[~ignored & ~substantial]
     ledger.doubt(table.lines[doubtful])
-    _judge(_rows_with(doubtful, len(table)), table, mapping, ledger, None)
+    _judge(mask_of(doubtful, len(table)), table, mapping, ledger, None)
 
 
 def _reads_own_value(source: Source) -> bool:
@@ -262,7 +256,7 @@ def _enter_vague(
     for name, present in recorded.items():
         if present.any():
             _judge(
-                vague & ~_rows_with(events.rows[present], len(table)),
+                vague & ~mask_of(events.rows[present], len(table)),
                 table,
                 mapping,
                 ledger,

@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, mask_of, order_by, unique
 from tracekit.base.statements import Assumed
 from tracekit.english.grammar import PROSE
 from tracekit.errors import ErrorKind, TracekitError
@@ -100,8 +100,7 @@ class Servers:
         if self.rules.own:
             is_own = self.rules.own.found_in(ledger.texts)
         else:
-            is_own = np.zeros(len(ledger.texts), np.bool_)
-            is_own[marks.lines - 1] = True
+            is_own = mask_of(marks.lines - 1, len(ledger.texts))
         is_own[table.lines[is_understood] - 1] = True
         own_lines = np.flatnonzero(is_own)
         self.stamps = find_stamps(ledger.texts.take(own_lines))

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, mask_of, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.view import Raft
 from tracekit.trace.schema import Kind
@@ -166,9 +166,7 @@ class Handover:
         )
 
     def _by_row(self, events: Bool) -> Bool:
-        rows = np.zeros(len(events), np.bool_)
-        rows[self.raft.rows[events]] = True
-        return rows
+        return mask_of(self.raft.rows[events], len(events))
 
 
 def rank_from_top(values: Int64, *groups: Int64) -> Int64:

@@ -8,7 +8,7 @@ import numpy as np
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.analysis.parts.splitters.raft import forgotten
 from tracekit.analysis.parts.splitters.raft.handover import Handover, rank_from_top
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, mask_of, unique
 from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, ServerStates
 from tracekit.trace.schema import Kind
 
@@ -50,8 +50,7 @@ def hand_on_messages(handover: Handover) -> None:
 def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
     raft = handover.raft
     is_send = raft.kind(Kind.SEND)
-    delivered = np.zeros(len(send_of) + 1, np.bool_)
-    delivered[send_of] = True
+    delivered = mask_of(send_of, len(send_of) + 1)
     sends = np.flatnonzero(is_send)
     channels, channel = factorize(combine_codes(raft.process[sends], raft.peer[sends]))
     newest = np.full(len(channels), -1)

@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, mask_of, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.convergence.final_reads import (
@@ -122,8 +122,7 @@ class _Comparison:
         self.is_final = self.settling.is_final() & ~self.is_torn
 
         final = last[self.is_final].per("key")
-        is_violated = np.zeros(len(self.holders), np.bool_)
-        is_violated[final.where(final.differ("value")).facts.key] = True
+        is_violated = mask_of(final.where(final.differ("value")).facts.key, len(self.holders))
         if self.settling.has_every_change.all() and self.is_final.all():
             is_violated |= self.holders < len(self.members)
         # With one survivor, the states of those that are gone are kept only for a pass.

@@ -4,7 +4,7 @@ from collections import defaultdict
 
 import numpy as np
 
-from tracekit.base.arrays import unique
+from tracekit.base.arrays import max_by_group, unique
 from tracekit.checks.consistency.convergence.final_reads import find_replicas, find_writes
 from tracekit.checks.consistency.convergence.members import find_last_reads
 from tracekit.checks.consistency.convergence.printed_values import Value, parse_result
@@ -74,8 +74,7 @@ def _find_agreeing_readers(settling: Settling, recorders: set[str]) -> set[str]:
     key_of, keys = operations.keys
     rank = settling.rank[replicas.positions[operations.row]]
     writes = np.flatnonzero(find_writes(operations)[0])
-    last_write = np.full(len(keys), -1)
-    np.maximum.at(last_write, key_of[writes], rank[writes])
+    last_write = max_by_group(key_of[writes], rank[writes], len(keys), -1)
 
     reads, served_by, names = find_last_reads(history)
     is_late = rank[reads] >= last_write[key_of[reads]]

@@ -4,7 +4,7 @@ from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, factorize, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, factorize, mask_of, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by, keeps_orders
 from tracekit.checks.consistency.linearizability.containers.elements import Line, by_key, line_of
@@ -124,8 +124,7 @@ def decide(subhistories: Subhistories) -> Findings:
     has_remove = members.remove >= 0
 
     # An open add need not have happened, unless somebody saw its member.
-    was_taken = np.zeros(len(members.key), np.bool_)
-    was_taken[members.of[members.role.took]] = True
+    was_taken = mask_of(members.of[members.role.took], len(members.key))
     was_seen = (members.found_first >= 0) | was_taken
     is_add_open = _at(members.add, end_time, 0) == NEVER
     has_add = (members.add >= 0) & (was_seen | ~is_add_open)

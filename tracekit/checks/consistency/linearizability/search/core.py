@@ -29,7 +29,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, mask_of, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.words import shorten
 from tracekit.checks.consistency.linearizability.search.refinement import decide_key
@@ -237,9 +237,7 @@ def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
     )
     order = order_by(kind)
     first = np.searchsorted(kind[order], kind[order])
-    too_many = np.zeros(len(subhistories.key), np.bool_)
-    too_many[places[order[np.arange(len(order)) - first >= gaps]]] = True
-    return too_many
+    return mask_of(places[order[np.arange(len(order)) - first >= gaps]], len(subhistories.key))
 
 
 def _minimize(window: _Window, kept: Bool) -> tuple[Bool, bool]:

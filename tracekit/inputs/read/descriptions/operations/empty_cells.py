@@ -14,7 +14,7 @@ from functools import partial
 import numpy as np
 
 from tracekit.base import shell
-from tracekit.base.arrays import Bool, Int64, combine_codes
+from tracekit.base.arrays import Bool, Int64, combine_codes, mask_of
 from tracekit.base.spelling import letters_of
 from tracekit.base.statements import Assumed, worded
 from tracekit.english.outcomes import Meaning
@@ -73,8 +73,7 @@ class EmptyCells:
             return events
         is_read = self._find_reads(events)
         is_blank = is_read & ~events.column("value").present & ~events.column("answer").present
-        lacks_result = np.zeros(len(records), np.bool_)
-        lacks_result[events.rows[is_blank]] = True
+        lacks_result = mask_of(events.rows[is_blank], len(records))
         is_misplaced = np.array_equal(is_blank, is_read) and self._have_own_column(
             records, lacks_result
         )

@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, mask_of, unique
 from tracekit.base.statements import Assumed, Key
 from tracekit.inputs.parse.runners.headers import BANNER, BOUNDARY, OPENING
 from tracekit.inputs.parse.runners.output import RunnerOutput
@@ -113,8 +113,7 @@ class LoggedTests:
         stage: int = log.scope.memory.get("stage of tests", 0)
         if not log.has_lines:
             return False
-        has_event = np.zeros(len(log), np.bool_)
-        has_event[events.rows] = True
+        has_event = mask_of(events.rows, len(log))
         is_ahead = log.scope.owns(log.numbers)
         is_boundary = matching(log.texts, f"{BOUNDARY}|{OPENING}")
         for is_awaited in (has_event, is_boundary, has_event)[stage:]:

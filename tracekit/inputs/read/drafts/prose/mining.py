@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, order_by, ordinals
 from tracekit.english.outcomes import SUCCEEDED
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.names import without_names
@@ -21,7 +21,6 @@ from tracekit.inputs.parse.regex.runs import group_alike
 from tracekit.inputs.parse.values import Codes, Values
 from tracekit.inputs.read.drafts.prose.sentences import Reader, Reading, Sentence, tokenize
 from tracekit.inputs.read.language.message_templates import Matcher, Template, compile_template
-from tracekit.order.spans import ordinals
 
 MAX_SHAPES = 5000
 MAX_TEMPLATES = 200

@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.arrays import Int64, isin, order_by, starts_run
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.lines import numbered_lines
@@ -127,8 +127,7 @@ def _trace(
 def _ranks(time: Int64, invoke: NDArray[np.bool_]) -> Int64:
     """Ranks the events by time, ends before starts. Equal events get equal ranks. O(n log n)."""
     order = order_by(time, invoke)
-    new = np.ones(len(order), np.bool_)
-    new[1:] = (np.diff(time[order]) != 0) | (np.diff(invoke[order].astype(np.int8)) != 0)
+    new = starts_run(time[order], invoke[order])
     ranks = np.empty(len(order), np.int64)
     ranks[order] = np.cumsum(new) - 1
     return ranks

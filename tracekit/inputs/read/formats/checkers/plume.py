@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, factorize, order_by
+from tracekit.base.arrays import Int64, combine_codes, factorize, order_by, starts_run
 from tracekit.inputs.open.text import read_text
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.checkers.sessions import (
@@ -41,9 +41,7 @@ def read(path: Path) -> list[Trace]:
 
     # Adjacent lines usually belong to one transaction, so only the first of each such run is looked
     # up.
-    begins_run = np.ones(len(at), np.bool_)
-    begins_run[1:] = session.array[1:] != session.array[:-1]
-    begins_run[1:] |= number.array[1:] != number.array[:-1]
+    begins_run = starts_run(session.array, number.array)
     starts = np.flatnonzero(begins_run | aborted)
     sizes = np.diff(starts, append=len(at))
 
@@ -74,14 +72,8 @@ def read(path: Path) -> list[Trace]:
 
 def _first_alike(numbers: Int64) -> Int64:
     """For each number, the index at which it first occurs."""
-    order = order_by(numbers)
-    first = np.empty(len(numbers), np.int64)
-    first[order] = order[
-        np.maximum.accumulate(
-            np.where(np.diff(numbers[order], prepend=-1), np.arange(len(order)), 0)
-        )
-    ]
-    return first
+    _, first, codes = np.unique(numbers, return_index=True, return_inverse=True)
+    return first[codes]
 
 
 FORMAT = Format(

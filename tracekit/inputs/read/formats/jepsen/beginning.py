@@ -9,7 +9,7 @@ from enum import Enum, auto
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Int64, factorize, isin, min_by_group, order_by, unique
 from tracekit.base.arrow_functions import match_regex
 from tracekit.base.statements import Assumed, Key, Statement, has_key
 from tracekit.history.models.choice import Choice, choose
@@ -330,8 +330,7 @@ def with_fresh_keys(trace: Trace, workload: str = "") -> Trace:
     assert operations.f is not None, "the calls were recorded"
     _, keys = np.unique(key.array[operations.row], return_inverse=True)
     reads = operations.f.array == operations.f.code("read")
-    first_change = np.full(keys.max() + 1, NEVER)
-    np.minimum.at(first_change, keys[~reads], operations.start[~reads])
+    first_change = min_by_group(keys[~reads], operations.start[~reads], keys.max() + 1, NEVER)
     early = operations.completion[
         reads & (operations.outcome == Outcome.OK) & (operations.end < first_change[keys])
     ]
@@ -368,8 +367,7 @@ def _may_have_early_values(trace: Trace, key: Column, value: Column, index: Colu
     changes = np.flatnonzero(
         trace.is_kind(Kind.INVOKE) & f.filled & (f.array != f.code("read")) & key.filled
     )
-    first_change = np.full(len(distinct), NEVER)
-    np.minimum.at(first_change, keys[changes], index.array[changes])
+    first_change = min_by_group(keys[changes], index.array[changes], len(distinct), NEVER)
     is_early = trace.is_kind(Kind.OK) & (index.array < first_change[keys])
     return _differ(value, np.flatnonzero(is_early))
 

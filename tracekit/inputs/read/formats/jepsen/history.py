@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, concat, factorize, isin, order_by
+from tracekit.base.arrays import Bool, concat, factorize, isin, mask_of, order_by
 from tracekit.base.nesting import TOO_DEEP, too_deep
 from tracekit.base.statements import Assumed
 from tracekit.base.words import shorten
@@ -84,8 +84,7 @@ class _Rows:
     def skip(self, rows: Bool | list[int], reason: str) -> None:
         if not (rows if isinstance(rows, list) else rows.any()):
             return
-        chosen = np.zeros(len(self.usable), np.bool_)
-        chosen[rows] = True
+        chosen = mask_of(rows, len(self.usable))
         skipped = np.flatnonzero(chosen & self.usable)
         self.usable[skipped] = False
         first = self.maps.texts(skipped[: SetAsides.KEPT])  # The examples are usually among these.
@@ -339,8 +338,7 @@ def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Boo
     invoke, ok = (
         kind.filled & (kind.array == kind.code(name)) & usable for name in ("invoke", "ok")
     )
-    calls = np.zeros(len(named), np.bool_)
-    calls[process.array[invoke]] = True
+    calls = mask_of(process.array[invoke], len(named))
     unsure = ok & (named & ~calls)[process.array]
     if unsure.any():
         calls[process.array[unsure & isin(f.array, f.array[invoke])]] = True

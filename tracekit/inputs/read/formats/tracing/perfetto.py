@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, concat, factorize, isin, order_by
+from tracekit.base.arrays import Int64, concat, factorize, isin, order_by, ordinals
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.inputs.open.files import read_block
@@ -27,7 +27,7 @@ from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.tracing.json_records import Records, read_records
 from tracekit.kernels.engine import kernels
-from tracekit.order.spans import combined, ordinals, roots
+from tracekit.order.spans import combined, roots
 from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.run import Run

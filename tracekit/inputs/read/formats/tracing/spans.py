@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, mask_of, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Key, Statement
 from tracekit.base.words import count
@@ -460,8 +460,7 @@ class _TraceMaker:
 
         # A span's start receives its first request. If it receives none, it sends its first one.
         received_at_start = requests[np.unique(receiver[requests], return_index=True)[1]]
-        is_receiver = np.zeros(spans, np.bool_)
-        is_receiver[receiver[requests]] = True
+        is_receiver = mask_of(receiver[requests], spans)
         sendable = all_requests[~is_receiver[sender[all_requests]]]
         sent_at_start = sendable[np.unique(sender[sendable], return_index=True)[1]]
 

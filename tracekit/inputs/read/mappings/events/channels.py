@@ -13,12 +13,11 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, combine_codes, factorize, isin
+from tracekit.base.arrays import Bool, combine_codes, isin, ordinals
 from tracekit.english.absence import EMPTY_CHANNEL
 from tracekit.inputs.parse.values import Values, label, parse
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.from_rows import Events
-from tracekit.trace.building.assemble import file_order
 from tracekit.trace.columns import numbers_of
 
 MARKER = "snapshot.marker"
@@ -210,7 +209,5 @@ def message_ids(columns: Mapping[str, Values], per: str) -> Values:
 
 def _count(keys: list[Values], counted: Bool) -> Any:
     """Numbers the rows that agree in all keys, from 1."""
-    distinct, codes = factorize(
-        combine_codes(counted.astype(np.int8), *(Values.of_texts(k.texts()).codes for k in keys))
-    )
-    return file_order(codes.astype(np.int32), len(distinct)) + 1
+    codes = (Values.of_texts(key.texts()).codes for key in keys)
+    return ordinals(combine_codes(counted.astype(np.int8), *codes)) + 1
