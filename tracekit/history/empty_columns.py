@@ -8,11 +8,11 @@ from functools import lru_cache
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, isin
+from tracekit.base.arrays import Bool
 from tracekit.history.sessions import READS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_columns
 from tracekit.vocabulary import find_vocabulary
 
 
@@ -70,14 +70,12 @@ def _records_nothing(trace: Trace, name: str) -> bool:
 
 def _invokes_read(trace: Trace) -> Bool:
     f = trace.get("f")
-    if f is None or f.texts is None:
+    if f is None:
         return np.zeros(len(trace), np.bool_)
-    return trace.is_kind(Kind.INVOKE) & f.filled & isin(f.array, [f.code(name) for name in READS])
+    return trace.is_kind(Kind.INVOKE) & f.among(READS)
 
 
 def _without(trace: Trace, names: set[str]) -> Trace:
     if not names or not len(trace):
         return trace
-    return replace(
-        trace, columns={name: column for name, column in trace.columns.items() if name not in names}
-    )
+    return without_columns(trace, names)

@@ -5,7 +5,7 @@ Columns are built from Arrow batches, one batch at a time, into arrays that are 
 
 import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import accumulate
 from typing import Any
 
@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin
 from tracekit.base.arrow_functions import call_function, cast, from_integers, match_regex
 from tracekit.base.packed import Packed, in_runs, indices, read_only
 from tracekit.base.threads import parallel_map, slices
@@ -121,6 +121,21 @@ class Column:
         texts = self.texts.to_pylist()
         return texts.index(text) if text in texts else -1
 
+    def among(self, texts: Iterable[str]) -> Bool:
+        """Returns which rows have one of some strings."""
+        if self.texts is None:
+            return np.zeros(len(self), np.bool_)
+        return self.filled & isin(self.array, [self.code(text) for text in texts])
+
+    def compacted(self, few: int = 0) -> Column:
+        """Drops the strings that no row uses, unless there are at most `few` strings."""
+        if self.texts is None or len(self.texts) <= few:
+            return self
+        used, codes = factorize(concat(np.int32(-1), np.where(self.filled, self.array, -1)))
+        return Column(
+            (codes[1:] - 1).astype(np.int32), self.stored_valid, self.texts.take(used[1:])
+        )
+
     def text(self, code: int) -> str:
         """Returns the string for a code."""
         assert self.texts is not None, "only text has codes"
@@ -208,6 +223,12 @@ class ListColumn:
             one_lacks = column.filled[here] != column.filled[there]
             differ[owner[one_lacks | column.differs(here, there)]] = True
         return differ if valid is None else differ & valid[first] & valid[second]
+
+    def compacted(self, few: int = 0) -> ListColumn:
+        """Does what `Column.compacted` does, for the members."""
+        if isinstance(self.items, Column):
+            return replace(self, items=self.items.compacted(few))
+        return replace(self, items={name: one.compacted(few) for name, one in self.items.items()})
 
     def take(self, rows: NDArray[Any] | slice) -> ListColumn:
         """Returns the given rows, in the given order.

@@ -25,7 +25,7 @@ from tracekit.trace.provenance.guesses import SETTLED, joint_guesses
 from tracekit.trace.provenance.marks import SEVERAL_TESTS, TEST
 from tracekit.trace.run import DECLARED, Run
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.trace import SetAsides, Trace, process_order
+from tracekit.trace.trace import SetAsides, Trace, process_order, without_columns
 from tracekit.trace.values.long_integers import keep_digits
 lazy from tracekit.trace.origins.time_sources import joint_sources
 
@@ -88,11 +88,8 @@ def without_line_order(trace: Trace) -> Trace:
 
 
 def _without_index(trace: Trace, *notes: str) -> Trace:
-    return replace(
-        trace,
-        columns={name: column for name, column in trace.columns.items() if name != "index"},
-        inferred=(*without_key(trace.inferred, Key.LINE_ORDER), *notes),
-    )
+    inferred = (*without_key(trace.inferred, Key.LINE_ORDER), *notes)
+    return replace(without_columns(trace, ["index"]), inferred=inferred)
 
 
 def join(traces: Sequence[Trace]) -> Trace:

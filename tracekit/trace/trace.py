@@ -4,7 +4,16 @@ import importlib
 import itertools
 import json
 import os
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import (
+    Callable,
+    Collection,
+    Container,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+    Set,
+)
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from fnmatch import fnmatchcase
@@ -893,3 +902,9 @@ def has_times(columns: Collection[str]) -> bool:
 def rests_on_row_order(trace: Trace) -> bool:
     """Whether only the order of the rows tells which call came first."""
     return not has_times(trace.columns) and bool(trace.is_kind(Kind.INVOKE).any())
+
+
+def without_columns(trace: Trace, names: Container[str]) -> Trace:
+    """Returns the trace without some columns."""
+    columns = {name: column for name, column in trace.columns.items() if name not in names}
+    return replace(trace, columns=columns)

@@ -13,12 +13,12 @@ from tests.support.examples import recording
 from tracekit.analysis.blame import links
 from tracekit.analysis.blame.links import Link, link
 from tracekit.analysis.blame.ranking import causes_first
-from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
 from tracekit.registry import checks
 from tracekit.report.terminal import render
 from tracekit.results import CheckResult, Violation
+from tracekit.trace.trace import without_columns
 
 TERM = "raft.term-monotonic"
 VOTE = "raft.one-vote-per-term"

@@ -21,13 +21,13 @@ from tracekit.analysis.follow import checker, follower
 from tracekit.analysis.follow.inputs import Input
 from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.follow.sources import Chunk
-from tracekit.analysis.parts.rows import without_columns
 from tracekit.exports.jsonl import write
 from tracekit.inputs.chunked.choose_adapter import choices_by_file
 from tracekit.inputs.config import Config
 from tracekit.inputs.recognize.choice import ByLines
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
+from tracekit.trace.trace import without_columns
 
 
 class Script:

@@ -15,7 +15,7 @@ from tracekit.base.statements import Key, Why, code_of, key_of
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import about_subjects
-from tracekit.trace.trace import LABEL, Trace
+from tracekit.trace.trace import LABEL, Trace, without_columns
 
 NAME_CLIENTS = "To resolve this, convert again with --line '* => process={COLUMN}'"
 QUESTIONS = {
@@ -86,9 +86,7 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
 
 def without_labels(trace: Trace) -> Trace:
     """Drops the labels of a drafted table's rows, which only serve to find misreadings."""
-    if LABEL not in trace:
-        return trace
-    return replace(trace, columns={k: one for k, one in trace.columns.items() if k != LABEL})
+    return without_columns(trace, [LABEL]) if LABEL in trace else trace
 
 
 def with_questions_of(checks: Iterable[CheckResult], trace: Trace) -> Trace:

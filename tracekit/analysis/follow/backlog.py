@@ -18,7 +18,7 @@ from tracekit.analysis.parts.large_run import (
 )
 from tracekit.analysis.parts.linking import Meanings, find_meanings, has_changed, link_chunk
 from tracekit.analysis.parts.ordering import EARLIEST, best_clock, moments, must_wait, readings
-from tracekit.analysis.parts.rows import compacted, conform, stack, where, without_columns
+from tracekit.analysis.parts.rows import compacted, conform, stack, where
 from tracekit.analysis.parts.stats import ChunkStats, largest
 from tracekit.analysis.parts.traffic import without_send
 from tracekit.base.arrays import Bool, Int64, order_by
@@ -34,7 +34,7 @@ from tracekit.order.physical_clocks.shared_clock import compare_clocks
 from tracekit.trace.join import in_folder
 from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import WEIGHT, Trace
+from tracekit.trace.trace import WEIGHT, Trace, without_columns
 
 LATEST = int(np.iinfo(np.int64).max)
 LOGICAL = ("lamport", "vclock")

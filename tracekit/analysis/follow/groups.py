@@ -11,15 +11,7 @@ from tracekit.analysis.follow.keyed_windows import WindowsByKey
 from tracekit.analysis.parts.estimate import analysis_bytes
 from tracekit.analysis.parts.judging import Findings, Job, collect_garbage, findings_of, judge
 from tracekit.analysis.parts.merging import Merged
-from tracekit.analysis.parts.rows import (
-    LOST,
-    compacted,
-    conform,
-    stack,
-    where,
-    with_columns,
-    without_columns,
-)
+from tracekit.analysis.parts.rows import LOST, compacted, conform, stack, where, with_columns
 from tracekit.analysis.parts.shuffling import part_of
 from tracekit.analysis.parts.splitter import UNREAD, Partitioner, Splitter, Windower
 from tracekit.analysis.parts.splitters import splitters_of, suits
@@ -29,7 +21,7 @@ from tracekit.base.words import size
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_columns
 
 AFTERWARDS = "analyze the logs without --follow once they are complete"
 MORE_MEMORY = "raise --max-memory"

@@ -26,7 +26,7 @@ from tracekit.analysis.follow.logs import (
 )
 from tracekit.analysis.follow.recent import OLD, FileTail, RecentEvents
 from tracekit.analysis.follow.state import Mode
-from tracekit.analysis.parts.rows import with_columns, without_columns
+from tracekit.analysis.parts.rows import with_columns
 from tracekit.analysis.progress.check import add_progress, without_progress
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.obstacles import OF_SERVICE
@@ -49,7 +49,7 @@ from tracekit.results import Verdict
 from tracekit.trace.columns import Column
 from tracekit.trace.provenance.marks import AVAILABILITY
 from tracekit.trace.run import PROGRESS
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_columns
 
 # Two searches are this many seconds apart, and this many times as long as one takes. Logs that have
 # not grown for `IDLE_S` are searched sooner.

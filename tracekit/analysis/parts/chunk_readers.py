@@ -9,7 +9,6 @@ from typing import Protocol
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
 from tracekit.base.arrays import Int64, concat
 from tracekit.base.immutable import immutable
@@ -22,7 +21,7 @@ from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.parquet import damaged, from_rows, open_parquet
 from tracekit.trace.schema import REQUIRED
 from tracekit.trace.tables.arrow_types import schema_spelling
-from tracekit.trace.trace import ROW_NUMBER, SetAsides, Trace, has_times
+from tracekit.trace.trace import ROW_NUMBER, SetAsides, Trace, has_times, without_columns
 from tracekit.vocabulary import find_field
 
 

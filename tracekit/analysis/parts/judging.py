@@ -5,7 +5,6 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import KW_ONLY, replace
 
 from tracekit.analysis.parts.merging import Merged
-from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.parts.sample import CLOCKS
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
 from tracekit.analysis.parts.splitter import Splitter
@@ -18,7 +17,7 @@ from tracekit.checks.rules.check import Check
 from tracekit.execution import Execution, Options
 from tracekit.registry import find_check, monitor_checks
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.trace import RUN_SEQ, Outline, Trace
+from tracekit.trace.trace import RUN_SEQ, Outline, Trace, without_columns
 
 MIN_COLLECTED = 20_000
 """After a part with this many events, its garbage is collected at once. Views refer back to their

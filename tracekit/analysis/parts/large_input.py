@@ -21,7 +21,7 @@ from tracekit.analysis.parts.engines import Engine, Local, Progress, Workplace
 from tracekit.analysis.parts.estimate import TEXT_FACTOR, analysis_bytes, file_bytes
 from tracekit.analysis.parts.large_run import LOG, LargeRun, has_moved_times
 from tracekit.analysis.parts.linking import is_unlinked
-from tracekit.analysis.parts.rows import with_columns, without_columns
+from tracekit.analysis.parts.rows import with_columns
 from tracekit.analysis.parts.scanning import (
     ScannedLog,
     log_in_memory,
@@ -54,7 +54,7 @@ from tracekit.trace.columns import Column
 from tracekit.trace.join import shared_without_seq
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.provenance.guesses import guesses_among
-from tracekit.trace.trace import WEIGHT, Trace
+from tracekit.trace.trace import WEIGHT, Trace, without_columns
 
 # The largest chunk of a table, and of a text. Larger ones are no faster.
 CHUNK_ROWS = 1 << 19

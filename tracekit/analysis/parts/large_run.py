@@ -8,7 +8,7 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.analysis.parts.linking import Meanings, find_meanings, link_chunk
-from tracekit.analysis.parts.rows import LOST, conform, with_columns, without_columns
+from tracekit.analysis.parts.rows import LOST, conform, with_columns
 from tracekit.analysis.parts.scanning import Scan, ScannedLog
 from tracekit.analysis.parts.stats import ChunkStats, by_row, largest, untriable
 from tracekit.base.arrays import Bool, Int64
@@ -19,7 +19,7 @@ from tracekit.trace.columns import Column
 from tracekit.trace.damage.repetitions import guess_separate_events
 from tracekit.trace.join import in_folder
 from tracekit.trace.schema import NEMESIS
-from tracekit.trace.trace import WEIGHT, Outline, Trace
+from tracekit.trace.trace import WEIGHT, Outline, Trace, without_columns
 from tracekit.vocabulary.near_misses import misspellings
 
 LOG = "tracekit.log"

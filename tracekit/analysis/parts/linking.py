@@ -9,12 +9,12 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.parts.rows import stack, with_columns, without_columns
+from tracekit.analysis.parts.rows import stack, with_columns
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
 from tracekit.trace.columns import from_arrow, matching
 from tracekit.trace.join import first_seqs, has_line_order
 from tracekit.trace.schema import NAMES, Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_columns
 
 Meanings = Mapping[str, Mapping[str, str]]
 """For each column that names processes, what each name means. It is empty if no templates describe

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator
 import numpy as np
 
 from tracekit.analysis.parts.large_run import LargeRun
-from tracekit.analysis.parts.rows import compacted, stack, where, with_columns, without_columns
+from tracekit.analysis.parts.rows import compacted, stack, where, with_columns
 from tracekit.analysis.parts.sample import CLOCKS
 from tracekit.analysis.parts.scratch import Scratch
 from tracekit.analysis.parts.shuffling import Shuffle, write_buckets
@@ -27,7 +27,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
 from tracekit.trace.join import concatenate
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_columns
 
 MOMENT = "tracekit.moment"
 EARLIEST = np.iinfo(np.int64).min

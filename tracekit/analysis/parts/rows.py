@@ -8,13 +8,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, concat, factorize
+from tracekit.base.arrays import Bool
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.building.assemble import describe
 from tracekit.trace.building.vectors import VECTORS, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.join import concatenate
-from tracekit.trace.trace import RUN_SEQ, Outline, Trace, process_order
+from tracekit.trace.trace import RUN_SEQ, Outline, Trace, process_order, without_columns
 from tracekit.trace.values.long_integers import keep_digits
 
 LOST = "tracekit.lost"
@@ -33,13 +33,6 @@ def where(trace: Trace, chosen: Bool) -> Trace:
 def with_columns(trace: Trace, **columns: AnyColumn) -> Trace:
     """Returns the trace with more columns."""
     return replace(trace, columns={**trace.columns, **columns})
-
-
-def without_columns(trace: Trace, names: Collection[str]) -> Trace:
-    """Returns the trace without some columns."""
-    return replace(
-        trace, columns={name: column for name, column in trace.columns.items() if name not in names}
-    )
 
 
 def blanked(trace: Trace, blank: Mapping[str, Bool]) -> Trace:
@@ -150,29 +143,8 @@ def compacted(trace: Trace) -> Trace:
 
     A few rows would otherwise keep a large chunk's dictionaries alive.
     """
-    return replace(
-        trace, columns={name: _compact(column) for name, column in trace.columns.items()}
-    )
-
-
-def _compact(column: AnyColumn) -> AnyColumn:
-    if isinstance(column, Column):
-        return _compact_strings(column)
-    items = column.items
-    if isinstance(items, Column):
-        items = _compact_strings(items)
-    else:
-        items = {name: _compact_strings(member) for name, member in items.items()}
-    return ListColumn(column.stored_offsets, items, column.stored_valid)
-
-
-def _compact_strings(column: Column) -> Column:
-    if column.texts is None or len(column.texts) <= FEW_STRINGS:
-        return column
-    used, codes = factorize(concat(np.int32(-1), column.array))
-    return Column(
-        (codes[1:] - 1).astype(np.int32), column.stored_valid, column.texts.take(used[1:])
-    )
+    columns = {name: column.compacted(FEW_STRINGS) for name, column in trace.columns.items()}
+    return replace(trace, columns=columns)
 
 
 def as_part(rows: Trace, outline: Outline, close_gaps: bool = True) -> Trace:

@@ -12,7 +12,7 @@ import numpy as np
 
 from tracekit.analysis.parts.judging import Findings, Job, collect_garbage, findings_of, judge
 from tracekit.analysis.parts.large_run import Source
-from tracekit.analysis.parts.rows import LOST, as_part, without_columns
+from tracekit.analysis.parts.rows import LOST, as_part
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
 from tracekit.analysis.parts.splitter import (
     LATER,
@@ -27,7 +27,7 @@ from tracekit.analysis.parts.splitter import (
 from tracekit.base.arrays import Int64, max_by_group
 from tracekit.base.statements import Statement
 from tracekit.execution import Execution
-from tracekit.trace.trace import Outline, Trace
+from tracekit.trace.trace import Outline, Trace, without_columns
 
 
 @dataclass

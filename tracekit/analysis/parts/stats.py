@@ -6,7 +6,7 @@ from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
-from tracekit.analysis.parts.rows import stack, with_columns, without_columns
+from tracekit.analysis.parts.rows import stack, with_columns
 from tracekit.analysis.parts.sample import CLOCKS, sample_of
 from tracekit.base.arrays import Int64, concat, order_by
 from tracekit.base.immutable import immutable
@@ -17,7 +17,7 @@ from tracekit.trace.damage.repetitions import equal_rows, guess_separate_events
 from tracekit.trace.provenance.accounts import Account, Shape
 from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import WEIGHT, SetAsides, Trace
+from tracekit.trace.trace import WEIGHT, SetAsides, Trace, without_columns
 
 CHUNK = "tracekit.chunk"
 """The column that says which chunk a row of a sample is from."""

@@ -48,7 +48,6 @@ from tracekit.analysis.parts.rows import (
     stack,
     where,
     with_columns,
-    without_columns,
 )
 from tracekit.analysis.parts.splitter import Carry, Forgotten, Window, Windower
 from tracekit.analysis.parts.splitters.registers import has_offsets, repeats_values
@@ -63,7 +62,7 @@ from tracekit.results import CheckResult, Violation
 from tracekit.trace.columns import Column
 from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_columns
 
 STATE = "tracekit.state"
 """The column that says what a row is to the next window."""

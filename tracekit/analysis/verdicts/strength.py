@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, isin
+from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
 from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome, client_rows
@@ -115,7 +115,7 @@ def _count_unchecked(
     unknown = unknown_functions(operations) - {"txn"}
     if not unknown:
         return 0
-    is_unknown = f.filled & isin(f.array, [f.code(name) for name in unknown])
+    is_unknown = f.among(unknown)
     steps = execution.trace.lists("txn")
     if steps is not None:  # A transaction is checked whatever its name is.
         last_row = np.maximum(operations.invoke, operations.completion)

@@ -6,14 +6,13 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, difference, isin
+from tracekit.base.arrays import Bool, Int64, concat, difference
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import server
 
@@ -218,14 +217,14 @@ class Locks(Timeline):
 
     def _called(self, names: tuple[str, ...]) -> Bool:
         f = self.trace.get("f")
-        return np.zeros(len(self.rows), np.bool_) if f is None else among(f, *names)[self.rows]
+        return np.zeros(len(self.rows), np.bool_) if f is None else f.among(names)[self.rows]
 
     @cached_property
     def _returns_false(self) -> Bool:
         value = self.trace.get("value")
         if value is None:
             return np.zeros(len(self.rows), np.bool_)
-        return among(value, "false")[self.rows]
+        return value.among(["false"])[self.rows]
 
     @cached_property
     def client_events(self) -> Events:
@@ -266,13 +265,6 @@ class Locks(Timeline):
         return unnamed if name is None or name == "" else str(name)
 
 
-def among(column: Column, *texts: str) -> Bool:
-    """Where a column has one of these strings."""
-    if column.texts is None:
-        return np.zeros(len(column), np.bool_)
-    return column.filled & isin(column.array, [column.code(text) for text in texts])
-
-
 def acquires(execution: Execution) -> bool:
     """Whether clients acquire locks through operations."""
     return _operates(execution, ACQUIRE)
@@ -285,4 +277,4 @@ def releases(execution: Execution) -> bool:
 
 def _operates(execution: Execution, names: tuple[str, ...]) -> bool:
     f = execution.trace.get("f")
-    return f is not None and bool((among(f, *names) & execution.trace.is_kind(Kind.OK)).any())
+    return f is not None and bool((f.among(names) & execution.trace.is_kind(Kind.OK)).any())

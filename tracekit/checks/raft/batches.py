@@ -281,7 +281,7 @@ def _alone(trace: Trace) -> Trace:
     It forgets the other processes and strings, which may be thousands.
     """
     trace = replace(
-        trace, columns={name: _compact(column) for name, column in trace.columns.items()}
+        trace, columns={name: column.compacted() for name, column in trace.columns.items()}
     )
     if "vclock" in trace:
         return trace
@@ -291,23 +291,6 @@ def _alone(trace: Trace) -> Trace:
     return replace(
         trace, processes=processes, components=components, process=process.astype(np.int32)
     )
-
-
-def _compact(column: AnyColumn) -> AnyColumn:
-    if isinstance(column, ListColumn):
-        if not isinstance(column.items, Column):
-            return column
-        return replace(column, items=_compact_texts(column.items))
-    return _compact_texts(column)
-
-
-def _compact_texts(column: Column) -> Column:
-    if column.texts is None:
-        return column
-    at = np.flatnonzero(column.array >= 0)
-    codes = np.full(len(column), -1, np.int32)
-    used, codes[at] = factorize(column.array[at])
-    return Column(codes, column.mask, column.texts.take(used))
 
 
 def _side_by_side(trace: Trace, sections: Sections) -> Trace:
@@ -359,7 +342,7 @@ def _in_sections(field: str, column: AnyColumn, section: Int64) -> AnyColumn:
     if field == "message" and isinstance(column, Column) and not is_empty(column):
         return Column(factorize(combine_codes(section, factorize(column.array)[1]))[1], column.mask)
     if field not in (*PROCESS_FIELDS, CONFIGURATIONS):
-        return _compact(column)
+        return column.compacted()
     rename = _rename_configuration if field == CONFIGURATIONS else name_in_section
     if isinstance(column, Column):
         return _rename(column, section, rename)
@@ -374,7 +357,7 @@ def _rename_configuration(section: int, text: str) -> str:
 
 def _rename(column: Column, section: Int64, rename: Callable[[int, str], str]) -> Column:
     """Renames each string for its section. The empty string stays as it is."""
-    column = _compact_texts(column)
+    column = column.compacted()
     if column.texts is None:
         return column
     texts = column.texts.to_pylist()

@@ -37,7 +37,7 @@ from tracekit.trace.origins.excerpt import Mark, mark_of
 from tracekit.trace.provenance.marks import PROPOSED
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import NEMESIS
-from tracekit.trace.trace import RUN_SEQ, Trace
+from tracekit.trace.trace import RUN_SEQ, Trace, without_columns
 
 FORMATS = {
     ".jsonl": "tracekit-jsonl",
@@ -346,9 +346,7 @@ def _variants(target: Target, trace: Trace, execution: Execution) -> Iterator[tu
     """
     lean = trace
     if "vclock" in trace and not target.mark.check.startswith("clock."):
-        lean = replace(
-            trace, columns={name: one for name, one in trace.columns.items() if name != "vclock"}
-        )
+        lean = without_columns(trace, ["vclock"])
     if target.mark.check.startswith("isolation.") and (model := _with_initial_value(execution)):
         yield target, replace(lean, run=replace(lean.run, model=model, model_inferred=True))
     if lean is not trace:

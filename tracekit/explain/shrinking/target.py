@@ -6,14 +6,13 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.analysis.whole import analyze
-from tracekit.base.arrays import Bool, factorize
+from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Why, has_code
 from tracekit.checks.consistency.tally import is_tally
 from tracekit.errors import TracekitError
 from tracekit.execution import STEPS_PER_SECOND, Budget, Execution, Options, counting_budgets
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.origins.excerpt import Mark
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
@@ -137,24 +136,4 @@ def select(trace: Trace, kept: Bool) -> Trace:
     Those would be slow, and end up in the file.
     """
     some = trace.select(np.flatnonzero(kept))
-    return replace(some, columns={name: _compact(column) for name, column in some.columns.items()})
-
-
-def _compact(column: AnyColumn) -> AnyColumn:
-    if isinstance(column, Column):
-        return _compact_strings(column)
-    items = column.items
-    if isinstance(items, Column):
-        return ListColumn(column.bounds, _compact_strings(items), column.mask)
-    return ListColumn(
-        column.bounds, {name: _compact_strings(one) for name, one in items.items()}, column.mask
-    )
-
-
-def _compact_strings(column: Column) -> Column:
-    if column.texts is None:
-        return column
-    present = column.filled
-    codes = np.full(len(column), -1, np.int32)
-    used, codes[present] = factorize(column.array[present].astype(np.int64))
-    return Column(codes, column.mask, column.texts.take(used))
+    return replace(some, columns={name: one.compacted() for name, one in some.columns.items()})

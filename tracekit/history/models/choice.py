@@ -8,7 +8,7 @@ from enum import StrEnum
 from functools import cache, cached_property
 
 from tracekit.base import shell
-from tracekit.base.arrays import isin, unique
+from tracekit.base.arrays import unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.plugins import installed
 from tracekit.base.statements import Assumed, Statement, Why
@@ -354,7 +354,7 @@ def fitting_models(operations: Operations) -> list[str]:
 def _has_read_result(operations: Operations) -> bool:
     f = operations.f
     assert f is not None, "calls were recorded"
-    reads = f.filled & isin(f.array, [f.code("read"), f.code("get")])
+    reads = f.among(["read", "get"])
     return bool((reads & (operations.outcome == Outcome.OK)).any())
 
 

@@ -28,7 +28,7 @@ from tracekit.inputs.recognize.detection import recognise
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.join import without_line_order
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_columns
 from tracekit.vocabulary.dht import EVENTUAL
 
 
@@ -81,9 +81,7 @@ class Described(Mapped):
             *_signs_of_order(trace),
         ]
         if self.has_intervals:  # The names of such calls are only their numbers in the raw chunk.
-            return replace(
-                trace, columns={name: own for name, own in trace.columns.items() if name != OP_NAME}
-            )
+            return without_columns(trace, [OP_NAME])
         return trace
 
     def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:

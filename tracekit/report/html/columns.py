@@ -8,7 +8,6 @@ and compress well.
 """
 
 from collections.abc import Iterable
-from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -23,6 +22,7 @@ from tracekit.report.html.part import Part
 from tracekit.report.times import Times
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import without_columns
 from tracekit.vocabulary import describe
 
 MAX_DESCRIBED = 6_000
@@ -184,10 +184,7 @@ class Columns:
             )
 
         # No description uses the vector clock, which may have thousands of components.
-        trace = replace(
-            self.trace,
-            columns={name: one for name, one in self.trace.columns.items() if name != "vclock"},
-        )
+        trace = without_columns(self.trace, ["vclock"])
         code_of: dict[str, int] = {}
         codes = np.empty(len(chosen), np.int64)
         for k, row in enumerate(self.rows[chosen].tolist()):

@@ -13,10 +13,10 @@ from tracekit.base.arrays import (
     Bool,
     Int64,
     concat_integers,
-    factorize,
     inverse_permutation,
     max_by_group,
     order_by,
+    running_max_by_group,
 )
 from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
@@ -157,10 +157,7 @@ def _fill_times(times: Int64, has_event: Bool) -> Int64:
     first = known[0]
     times[:first] = LATEST if has_event[first] else times[first]
 
-    distinct, ranks = factorize(times)
-    restarts = np.cumsum(has_event) * len(distinct)
-    filled: Int64 = distinct[np.maximum.accumulate(restarts + ranks) - restarts]
-    return filled
+    return running_max_by_group(np.cumsum(has_event), times)
 
 
 def _find_anchors(own_event: Int64, times: Int64, clock: _Clock) -> Int64:

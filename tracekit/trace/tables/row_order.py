@@ -1,10 +1,8 @@
 """Restores the order of a trace's rows after pandas or Arrow has sorted or shuffled them."""
 
-from dataclasses import replace
-
 import numpy as np
 
-from tracekit.trace.trace import ROW_NUMBER, Trace
+from tracekit.trace.trace import ROW_NUMBER, Trace, without_columns
 
 
 def in_written_order(trace: Trace) -> Trace:
@@ -15,8 +13,7 @@ def in_written_order(trace: Trace) -> Trace:
     numbers = trace.get(ROW_NUMBER)
     if numbers is None:
         return trace
-    fields = {name: column for name, column in trace.columns.items() if name != ROW_NUMBER}
-    trace = replace(trace, columns=fields)
+    trace = without_columns(trace, [ROW_NUMBER])
     if not trace.numbered or numbers.texts is not None or not numbers.filled.all():
         return trace
     if (np.diff(numbers.array) > 0).all():

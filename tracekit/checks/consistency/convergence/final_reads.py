@@ -252,9 +252,7 @@ def find_writes(operations: Operations) -> tuple[Bool, Int64]:
 def are_reads(operations: Operations) -> Bool:
     """Which operations are reads, whatever their outcome."""
     f = operations.f
-    if f is None or f.texts is None:
-        return np.zeros(len(operations), np.bool_)
-    return f.filled & isin(f.array, [f.code(name) for name in READS])
+    return np.zeros(len(operations), np.bool_) if f is None else f.among(READS)
 
 
 def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int64:

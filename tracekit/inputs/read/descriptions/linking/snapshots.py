@@ -29,7 +29,7 @@ from tracekit.trace.building.assemble import file_order
 from tracekit.trace.columns import from_arrow, from_values
 from tracekit.trace.join import concatenate
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_columns
 
 RECORD = "snapshot.record"
 BY_CHANNEL = "channel"
@@ -81,7 +81,7 @@ def complete_snapshots(trace: Trace, in_flight: str) -> Trace:
     in_flight: `BY_CHANNEL`, `BY_PROCESS`, or empty.
     """
     if LISTED in trace and not trace.columns[LISTED].filled.any():  # It would not be a list.
-        trace = replace(trace, columns={k: v for k, v in trace.columns.items() if k != LISTED})
+        trace = without_columns(trace, [LISTED])
     steps = list(_read_steps(trace))
     if not steps:
         return trace

@@ -43,7 +43,7 @@ CLAIMS = tuple(
 
 def is_kafka(source: Source, spans: Int64, f: Column) -> bool:
     """Whether the first send, poll or transaction is a list of this workload's steps."""
-    rows = f.filled & isin(f.array, [f.code(name) for name in CALLS])
+    rows = f.among(CALLS)
     return starts_like(FIRST_STEP, source, spans, rows)
 
 
@@ -56,7 +56,7 @@ def as_partitions(history: Trace, ellipses: Int64) -> Trace:
     value = history.get("value")
     if f is None or value is None or not any(name in CALLS for name in texts_of(f)):
         return history
-    is_call = f.filled & value.filled & isin(f.array, [f.code(name) for name in CALLS])
+    is_call = value.filled & f.among(CALLS)
     first = np.flatnonzero(is_call)[:1]
     if not any(FIRST_STEP.match(str(value.at(row)).encode()) for row in first.tolist()):
         return history
@@ -137,9 +137,7 @@ def _may_hide_records(history: Trace, f: Column) -> Bool:
     """
     operations = operations_of(history)
     missed = np.zeros(len(history), np.bool_)
-    polls = (
-        isin(f.array[operations.row], [f.code("poll"), f.code("txn")]) & f.filled[operations.row]
-    )
+    polls = f.among(["poll", "txn"])[operations.row]
     missed[operations.row[polls & ~isin(operations.outcome, (Outcome.OK, Outcome.FAIL))]] = True
     if (operations.invoke >= 0).any():
         missed[operations.row[operations.invoke < 0]] = True

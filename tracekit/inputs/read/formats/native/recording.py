@@ -12,7 +12,6 @@ import re
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from dataclasses import replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
@@ -69,7 +68,7 @@ from tracekit.trace.building.assemble import assemble
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
-from tracekit.trace.trace import TORN, Trace
+from tracekit.trace.trace import TORN, Trace, without_columns
 from tracekit.trace.values.long_integers import digit_columns, may_be_rounded
 from tracekit.vocabulary import domain_fields, find_field
 lazy from tracekit.inputs.parse.json.documents import one_per_line, split_documents
@@ -413,9 +412,7 @@ class _FileReader:
         if unquoted and not is_copy and self.is_whole:
             trace = doubt_strings(trace, unquoted)
         if metadata.typed:
-            trace = replace(
-                trace, columns={k: column for k, column in trace.columns.items() if k not in added}
-            )
+            trace = without_columns(trace, added)
         return NativeLog(trace, metadata, lines, has_own_lines=not added, is_closed=metadata.closed)
 
     def _columns(self, name: str) -> dict[str, AnyColumn]:
