@@ -54,6 +54,13 @@ from tracekit.registry import has_plugins
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import has_other_lines
 from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.causes import quote
+lazy from tracekit.analysis.ids.check import check_with_ids
+lazy from tracekit.analysis.ids.reading import read_with_ids
+lazy from tracekit.analysis.parts.undecided_prose import starts_undecided, stays_undecided
+lazy from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_or_raise
+lazy from tracekit.analysis.summary.model import TROUBLE
+lazy from tracekit.analysis.summary.unread import add_lines, is_shown_as_table, summarize_files
 
 if TYPE_CHECKING:
     from tracekit.analysis.parts.large_input import LargeInput
@@ -187,8 +194,6 @@ class Analyst:
         result = self.judge(trace, settings, options, progress)
         if not self.unused_templates:
             return result
-        from tracekit.analysis.rechecks.unused_templates import declares_all, weigh_or_raise
-
         try:
             return weigh_or_raise(result, self.unused_templates, declares_all(trace))
         except TracekitError as error:
@@ -243,9 +248,6 @@ class Analyst:
         """
         if error.code not in NOT_UNDERSTOOD:
             return
-        from tracekit.analysis.summary.model import TROUBLE
-        from tracekit.analysis.summary.unread import add_lines, is_shown_as_table, summarize_files
-
         files = self._files.paths
         names = files if only is None else only
         logs = [files[name] for name in names if name in files]
@@ -304,8 +306,6 @@ class Analyst:
 
     def _read_with_ids(self, files: Files, config: Config, read: Reader) -> Inputs:
         """Reads the files for rules about each order, job or other id."""
-        from tracekit.analysis.ids.reading import read_with_ids
-
         read_whole = partial(read_runs, read=read, allows_unused=True)
         read_any_size = partial(self._read_runs, read=read)
         return read_with_ids(files, config, self._free_memory, read_whole, read_any_size)
@@ -324,8 +324,6 @@ class Analyst:
         estimate = file_bytes(log, self._free_memory)
         if estimate.loaded < LARGE_PROSE or not self._fits([estimate]):
             return None
-        from tracekit.analysis.parts.undecided_prose import starts_undecided, stays_undecided
-
         frugal = Analyst(Resources(PROSE_MEMORY), self.progress)
         with suppress(TracekitError, MemoryError), frugal:
             if not starts_undecided(log):
@@ -350,8 +348,6 @@ def _add_log_lines(result: RunResult, trace: Trace) -> RunResult:
 
     It does not look for causes as `check_whole` does, because no part has all that a cause needs.
     """
-    from tracekit.analysis.causes import quote
-
     if result.verdict is Verdict.UNKNOWN and has_other_lines(trace.accounts):
         result = with_summary(result, trace)
     return replace(result, checks=quote(result.checks, trace))
@@ -362,8 +358,6 @@ def check_whole(
 ) -> RunResult:
     """Checks a run as a whole. The result keeps the execution. See `whole.analyze` for `brief`."""
     if settings.per or settings.rule:
-        from tracekit.analysis.ids.check import check_with_ids
-
         return check_with_ids(
             execution, settings, progress, partial(check_whole, progress=progress)
         )

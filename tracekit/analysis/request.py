@@ -36,6 +36,7 @@ from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import DEFAULTS, NAMED_ONLY, PROGRESS, Run, names_check
 from tracekit.trace.trace import Trace
+lazy from tracekit.history.models import has_known_call
 
 STRICT = ("partition.contiguous", "partition.producer")
 """The rules that apply only if they are claimed. A full name in ``--check`` counts as a claim."""
@@ -212,8 +213,6 @@ def _needed_no_election(execution: Execution) -> bool:
 
 def _has_calls_without_model(execution: Execution) -> bool:
     """Whether no model knows any call, and nobody has named one or claimed linearizability."""
-    from tracekit.history.models import has_known_call
-
     run = execution.trace.run
     if _is_promised(ladder.LINEARIZABLE, run) or execution.options.model or run.model:
         return False

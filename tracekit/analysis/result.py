@@ -25,11 +25,11 @@ from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.provenance.skip_codes import count_by_code
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside
+lazy from tracekit.trace.provenance.proposals import Proposal
 
 if TYPE_CHECKING:
     from tracekit.analysis.ids.model import IdSummary
     from tracekit.analysis.summary.model import LogSummary
-    from tracekit.trace.provenance.proposals import Proposal
 
 EXIT_CODES: Mapping[Verdict, int] = {
     Verdict.HOLDS: 0,

@@ -42,8 +42,15 @@ from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 from tracekit.version import TOOL
+lazy from tracekit.analysis.verdicts.clusters import offer_new_run
+lazy from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_prose
+lazy from tracekit.analysis.verdicts.next_lines import advise_next_lines
+lazy from tracekit.analysis.verdicts.outcomes import note_outcomes
+lazy from tracekit.analysis.verdicts.own_columns import guess_about_columns
+lazy from tracekit.analysis.verdicts.slips import suspect_description
 lazy from tracekit.checks.offsets.judging import allow_for_offsets
 lazy from tracekit.checks.offsets.needed_skew import note_needed_skew
+lazy from tracekit.inputs.read.language.verbs import describe_other_rules
 
 Progress = Callable[[str, int, int], None]
 MIN_HASHED_APART = 50_000
@@ -112,8 +119,6 @@ def with_column_guesses(results: list[CheckResult], execution: Execution) -> lis
     is_violated = any(one.verdict is Verdict.VIOLATED for one in deciding)
     if execution.trace.run.is_described or not (is_violated or "result" in execution.trace):
         return results
-    from tracekit.analysis.verdicts.own_columns import guess_about_columns
-
     return guess_about_columns(results, execution, is_violated=is_violated)
 
 
@@ -163,22 +168,15 @@ def conclude(
     declared = execution.trace.run.broken_assumptions
     results = assign_blame(results, execution, declared, request.expected_by_name)
     if execution.trace.run.is_described and "raft" in execution.topics:
-        from tracekit.analysis.verdicts.next_lines import advise_next_lines
-
         results = [advise_next_lines(result, execution.trace) for result in results]
     is_violated = any(result.violations for result in results)
     if is_violated and execution.trace.run.is_described and execution.trace.outline is None:
-        from tracekit.analysis.verdicts.clusters import offer_new_run
-        from tracekit.analysis.verdicts.slips import suspect_description
-
         results = [suspect_description(result, execution.trace) for result in results]
         results = offer_new_run(results, execution.trace)
     accounts = note_unclaimed(request, execution, results)
     if request.monitors:
         accounts = tuple(map(without_unread_fields, accounts))
     if OUTCOME_WORD in execution.trace:
-        from tracekit.analysis.verdicts.outcomes import note_outcomes
-
         accounts = note_outcomes(accounts, execution.trace)
     summary = summarize(execution.trace, digest)
     offers_weaker = request.fails_only_by_default(results, execution.trace.run)
@@ -455,8 +453,6 @@ def _is_drafted_prose(trace: Trace) -> bool:
     readers = {account.reader for account in trace.accounts if account.used}
     if readers != {DRAFTED}:
         return False
-    from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_prose
-
     drafts = drafts_of(trace)
     return bool(drafts) and all(map(guesses_from_prose, drafts))
 
@@ -583,8 +579,6 @@ def describe_unchecked(
     absent = sorted({name.partition(".")[0] for name in check_names()} - families)
     phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []
     if execution.trace.run.is_described:
-        from tracekit.inputs.read.language.verbs import describe_other_rules
-
         phrases += describe_other_rules(execution.trace.run.claims or (), applicable)
     if not execution.trace.run.quiescent:
         phrases.append("liveness")

@@ -16,6 +16,11 @@ from tracekit.cli.list_ import NATIVE
 from tracekit.cli.output import emit
 from tracekit.cli.text import style, width
 from tracekit.errors import TracekitError, nearest
+lazy from tracekit.history.models.choice import models
+lazy from tracekit.protocols import protocols
+lazy from tracekit.report.headline import PROGRESS_RULE
+lazy from tracekit.report.markdown import render
+lazy from tracekit.trace.run import PROGRESS
 
 INDENT = "    "
 MAX_RESULTS = 8
@@ -129,19 +134,13 @@ def _with_links(text: str, page: Path) -> str:
 def _formatted(markdown: str, indent: str = "") -> str:
     if not sys.stdout.isatty():
         return markdown
-    from tracekit.report.markdown import render
-
     return render(markdown, width() - len(indent))
 
 
 def _entry(name: str) -> str | None:
     """Explains a name that tracekit defines. None if it defines no such name."""
-    from tracekit.history.models.choice import models
     from tracekit.inputs.recognize.catalog import formats
-    from tracekit.protocols import protocols
     from tracekit.registry import checks
-    from tracekit.report.headline import PROGRESS_RULE
-    from tracekit.trace.run import PROGRESS
 
     short = [check for check in checks() if check.partition(".")[2] == name]
     if name in checks():
@@ -219,8 +218,6 @@ def _section(heading: str, text: str) -> str:
 
 
 def _model_page(name: str, namesakes: str) -> str:
-    from tracekit.history.models.choice import models
-
     entry = models()[name]
     options = (f":{option}={' or '.join(values)}" for option, values in entry.options.items())
     return (
@@ -234,8 +231,6 @@ def _model_page(name: str, namesakes: str) -> str:
 
 
 def _protocol_page(name: str) -> str:
-    from tracekit.protocols import protocols
-
     entry = protocols()[name]
     mutants = "\n".join(
         f"{m.name}\n    breaks the rule that {m.breaks}\n    caught by {m.caught_by}"

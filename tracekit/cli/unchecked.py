@@ -27,6 +27,7 @@ from tracekit.report.terminal import NO_VERDICT
 from tracekit.results import Verdict
 from tracekit.trace.provenance.proposals import Proposal
 from tracekit.trace.run import PROGRESS
+lazy from tracekit.report.html.logs_page import write_logs_page
 
 MAX_NAMES = 56
 SAMPLE = 5
@@ -152,8 +153,6 @@ class UncheckedLogs:
 
     def write_page(self, report: Report) -> None:
         """Writes a report without a run. Raises TracekitError TK109 if that fails."""
-        from tracekit.report.html.logs_page import write_logs_page
-
         write_logs_page(self.summary, choose_logs(self.paths), self.advice, *report)
 
 

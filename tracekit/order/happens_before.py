@@ -33,7 +33,7 @@ Start with `HappensBefore.of` and `surely_precedes`. Events are identified by th
 from dataclasses import KW_ONLY, field, replace
 from functools import cached_property
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -51,9 +51,9 @@ from tracekit.order.program import ProgramOrder
 from tracekit.order.vector_clocks.recovered import Recovered, recover
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-
-if TYPE_CHECKING:
-    from tracekit.order.missing_links import MissingLinks
+lazy from tracekit.order.event_graph import describe_events
+lazy from tracekit.order.messages.guessed_links import guess_sends
+lazy from tracekit.order.missing_links import MissingLinks
 
 SAME_PROCESS = Statement(Link.PROGRAM_ORDER, "same process")
 HAPPENS_BEFORE = Statement(Link.HAPPENS_BEFORE, "happens before")
@@ -169,8 +169,6 @@ class HappensBefore:
         """The likeliest sends of the receives that have no edge. They are not part of the order."""
         sends = receives = np.empty(0, np.int64)
         if self._has_sends_to_guess() and not self.cycles:
-            from tracekit.order.messages.guessed_links import guess_sends
-
             edges = self.edges()
             send_of = guess_sends(
                 self.messages,
@@ -455,8 +453,6 @@ class HappensBefore:
 
     @cached_property
     def _missing_links(self) -> MissingLinks:
-        from tracekit.order.missing_links import MissingLinks
-
         return MissingLinks(self.messages, self.program, has_vectors=self.recovered is not None)
 
     @property
@@ -733,8 +729,6 @@ class HappensBefore:
         guesses: also link receives without a known send to their likeliest one. Those edges have
             ``guessed=True``.
         """
-        from tracekit.order.event_graph import describe_events
-
         graph: nx.DiGraph[str] = nx.DiGraph()
         names = [self.trace.event(row) for row in range(len(self.trace))]
         graph.add_nodes_from(zip(names, describe_events(self.trace), strict=True))

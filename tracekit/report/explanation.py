@@ -1,14 +1,10 @@
 """The answer to "why is this allowed?", for a terminal."""
 
-from typing import TYPE_CHECKING
-
 from tracekit.base.statements import plain_of
 from tracekit.base.words import Style, clean, plain, wrapped
 from tracekit.results import finding
-
-if TYPE_CHECKING:
-    from tracekit.explain.why import Explanation
-    from tracekit.results import WitnessEvent
+lazy from tracekit.explain.why import Explanation
+lazy from tracekit.results import WitnessEvent
 
 
 def explanation_text(explanation: Explanation, width: int = 100, style: Style = plain) -> str:

@@ -17,6 +17,13 @@ from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import DURABILITY, examined
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import PROGRESS
+lazy from tracekit.report.coverage import (
+    RAFT_PROPERTIES,
+    describe_uncovered,
+    held_raft_properties,
+    held_snapshot_parts,
+    uncovered_raft_properties,
+)
 
 FAMILY_NAMES = {
     "raft": "Raft",
@@ -87,8 +94,6 @@ def caveats(result: RunResult) -> str:
     unchecked = _count_unchecked(result)
     partial = {family: f"{_rules(n, family)} not checked" for family, n in unchecked.items()}
     if "raft" in partial:
-        from tracekit.report.coverage import uncovered_raft_properties
-
         properties = [name for name, _ in uncovered_raft_properties(result)]
         partial["raft"] += f", including {listed(properties)}" if properties else ""
     phrases = [about_stall(result), *partial.values(), *about_operations(result.operation_count)]
@@ -234,8 +239,6 @@ def _join(phrases: Sequence[str]) -> str:
 
 def name_raft(rules: Sequence[str], held: Sequence[CheckResult], *, in_full: bool) -> str:
     """Names or counts the safety properties that the checks confirm, and counts the other rules."""
-    from tracekit.report.coverage import RAFT_PROPERTIES, held_raft_properties
-
     properties = held_raft_properties(held)
     if not properties or (len(rules) == 1 and not in_full):
         return rules[0] if len(rules) == 1 else _rules(len(rules), "raft")
@@ -258,15 +261,11 @@ def uncovered(result: RunResult) -> list[str]:
     ]
     if not any(_family(check.check) in ("raft", "snapshot") for check in result.required):
         return bases
-    from tracekit.report.coverage import describe_uncovered
-
     return [*bases, *describe_uncovered(result)]
 
 
 def _name_snapshots(checks: Sequence[CheckResult]) -> str:
     """``Chandy-Lamport snapshots: the cut and the total``. An algorithm gives the name."""
-    from tracekit.report.coverage import held_snapshot_parts
-
     first = min(checks, key=lambda check: check.check == "snapshot.consistent")
     name = _name_check(first)
     parts = held_snapshot_parts(checks)

@@ -13,6 +13,7 @@ from tracekit.report.sketch import RED, sketch
 from tracekit.report.terminal import gist, render
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
+lazy from tracekit.report.html import render_report
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -35,8 +36,6 @@ class Page:
         return render(self.result)
 
     def _repr_html_(self) -> str:
-        from tracekit.report.html import render_report
-
         page = html.escape(render_report(self.result, self.execution))
         return (
             '<iframe title="tracekit report" sandbox="allow-scripts allow-downloads" '

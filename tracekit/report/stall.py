@@ -12,6 +12,7 @@ from tracekit.english.headers import shorten_line
 from tracekit.report.finding import LABEL
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
+lazy from tracekit.analysis.summary.layout import SCREEN, lay_out
 
 LABELS = {State.STUCK: "STUCK", State.SUSPECTED: "MAYBE STUCK", State.NOTED: "PROGRESS"}
 MIN_ROWS = 14
@@ -113,8 +114,6 @@ def describe_logs(result: RunResult, width: int, taken: int | None) -> str:
     """
     if not result.log_summary:
         return ""
-    from tracekit.analysis.summary.layout import SCREEN, lay_out
-
     stall = _without_summary(result)
     quoted = {quote.source for quote in stall.quotes} if stall else set()
     for failure in result.log_summary.parts.get(Part.TEST, ()):

@@ -35,6 +35,15 @@ from tracekit.results import CheckResult, Verdict, Violation, finding
 from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind
+lazy from tracekit.registry import find_check
+lazy from tracekit.report import proposed
+lazy from tracekit.report.drafts import hide_undecided
+lazy from tracekit.report.ids import groups_block
+lazy from tracekit.report.outages import describe_outages
+lazy from tracekit.report.stall import describe_logs, describe_progress
+lazy from tracekit.report.trimming import trim_stepwise
+lazy from tracekit.report.undecided import unknown_blocks
+lazy from tracekit.report.waterfall import waterfalls
 
 WIDTH = 100
 MAX_LINES = 35
@@ -88,8 +97,6 @@ def _render_proposed(
     if_accepted: RunResult, style: Style, verbose: bool, width: int, accept: str
 ) -> str:
     """The title, the proposal, what it would give, and how to accept it."""
-    from tracekit.report import proposed
-
     shown = proposed.without_proposed(if_accepted)
     text = render(shown, proposed.without_verdict_colors(style), verbose, width)
     head = _head(shown, proposed.without_verdict_colors(style), width, verbose)
@@ -104,8 +111,6 @@ def _render_proposed(
 
 def _shortest_unknown(result: RunResult, style: Style, width: int, lists_templates: bool) -> str:
     """The text of an UNKNOWN. Details are left to ``-v`` until it is short enough."""
-    from tracekit.report.trimming import trim_stepwise
-
     for trimmed, brief, has_room in trim_stepwise(result):
         assumptions = assumptions_block(trimmed, False, width, lists_templates and has_room)
         text = _text(result, assumptions, style, width, verbose=False, brief=brief)
@@ -118,8 +123,6 @@ def _with_logs(text: str, result: RunResult, width: int, verbose: bool) -> str:
     """Adds what the logs say, in the rest of the screen."""
     if not result.log_summary:
         return text
-    from tracekit.report.stall import describe_logs
-
     taken = None if verbose else len(text.splitlines()) + CLOSING_LINES
     return f"{text}\n\n{describe_logs(result, width, taken)}".rstrip()
 
@@ -163,8 +166,6 @@ def narrow_to_decided(result: RunResult) -> RunResult:
     is_whole = is_fruitless_draft(result) or _lacks_only_skipped_files(result)
     if not result.trace.is_drafted_prose or is_whole:
         return result
-    from tracekit.report.drafts import hide_undecided
-
     unasked = [check for check in result.checks if not is_asked(check, result)]
     narrowed = hide_undecided(result, unasked)
     return narrowed if narrowed.verdict is result.verdict else result
@@ -252,8 +253,6 @@ def explain(check: CheckResult, result: RunResult) -> str:
 
 
 def _explain_proposed(withheld: CheckResult, if_accepted: RunResult) -> str:
-    from tracekit.report import proposed
-
     shown = proposed.without_proposed(if_accepted)
     check = shown[withheld.check] if withheld.check in shown else withheld
     if check.verdict is Verdict.HOLDS:
@@ -339,8 +338,6 @@ def _verdict_lines(result: RunResult, style: Style, width: int, *, with_sizes: b
 def _ids_block(result: RunResult, width: int, verbose: bool) -> str:
     if result.ids is None:
         return ""
-    from tracekit.report.ids import groups_block
-
     matches = labelled_block("STEPS", result.ids.matches, width)
     return f"{groups_block(result.ids, width, verbose)}\n{matches}".rstrip()
 
@@ -355,16 +352,12 @@ def _unknown_blocks(
 ) -> list[str]:
     if not checks:
         return []
-    from tracekit.report.undecided import unknown_blocks
-
     return unknown_blocks(checks, result, style, width, verbose=verbose, brief=brief)
 
 
 def _waterfalls(result: RunResult, width: int, style: Style) -> list[str]:
     if not any(check.suspected for check in result.checks):
         return []
-    from tracekit.report.waterfall import waterfalls
-
     return waterfalls(result, width, style)
 
 
@@ -372,16 +365,12 @@ def _stall_block(result: RunResult, style: Style, width: int, brief: bool = Fals
     """Where progress stopped."""
     if result.stall is None:
         return ""
-    from tracekit.report.stall import describe_progress
-
     return describe_progress(result, style, width, brief)
 
 
 def _outage_block(result: RunResult, style: Style, width: int, brief: bool) -> str:
     if not result.outages:
         return ""
-    from tracekit.report.outages import describe_outages
-
     return describe_outages(result, style, width, brief)
 
 
@@ -638,8 +627,6 @@ def _labels(violation: Violation) -> dict[str, str]:
 
 
 def _reference(check: CheckResult) -> str:
-    from tracekit.registry import find_check
-
     known = find_check(check.check)
     return known.reference if known else ""
 

@@ -27,6 +27,8 @@ from tracekit.trace.run import DECLARED, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order, without_columns
 from tracekit.trace.values.long_integers import keep_digits
+lazy from tracekit.trace.building.components import share_names
+lazy from tracekit.trace.building.interleaving import number_by_time
 lazy from tracekit.trace.origins.time_sources import joint_sources
 
 NO_ORDER_ACROSS_LOGS = worded(
@@ -146,8 +148,6 @@ def _join(traces: Sequence[Trace], *, is_asked: bool, by_time: bool = False) -> 
     _require_continuation(traces, set(shared))
     run = _concatenate_logs(_with_one_system(traces) if is_asked else traces, guesses)
     if shared:
-        from tracekit.trace.building.interleaving import number_by_time
-
         return number_by_time(run, traces, shared, may_overlap=by_time)
     return run
 
@@ -168,8 +168,6 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
     traces = disambiguate_sources(_without_own_index(traces))
     traces = keep_digits(traces)
     if any(has_key(trace.inferred, Key.COMPONENTS) for trace in traces):
-        from tracekit.trace.building.components import share_names
-
         traces = share_names(traces)
     with_events = dict.fromkeys(name for trace in traces for name in first_seqs(trace))
     every_process = [name for trace in traces for name in trace.processes]

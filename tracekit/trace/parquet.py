@@ -51,12 +51,23 @@ from tracekit.trace.trace import (
     metadata_of,
     rests_on_row_order,
 )
+lazy from tracekit.trace.files import kinds
+lazy from tracekit.trace.tables.row_groups import Reader, SharedFile, members_by_group, read_columns
+lazy from tracekit.trace.tables.row_order import in_written_order
+lazy from tracekit.trace.tables.table_metadata import (
+    as_filtered,
+    declarations_in,
+    range_indexes,
+    removed_rows,
+    restore_integers,
+    restore_quotes,
+    with_pandas_attrs,
+)
 
 # Arrow's Parquet module imports its clients for cloud storage, which text files should not pay for.
 if TYPE_CHECKING:
     import pyarrow.parquet as pq
 
-    from tracekit.trace.tables.row_groups import Reader, SharedFile
 
 MAGIC = b"PAR1"
 BYTES_PER_EVENT = 64
@@ -173,8 +184,6 @@ def _stored_bytes(file: SharedFile) -> int:
 
 
 def _whole(file: SharedFile, place: str) -> pa.Table:
-    from tracekit.trace.tables.table_metadata import range_indexes
-
     meta = file.metadata
     if (
         max(
@@ -211,8 +220,6 @@ def from_table(table: pa.Table, find_field: FindField = FIELD.get) -> Trace:
 
     O(n). Raises TracekitError like `read_parquet`.
     """
-    from tracekit.trace.tables.table_metadata import declarations_in
-
     metadata = {
         "tracekit.version": str(VERSION),
         "tracekit.complete": "true",
@@ -281,7 +288,6 @@ def _read(
     find_field: FindField,
 ) -> Trace:
     from tracekit.trace.tables.row_groups import BATCH
-    from tracekit.trace.tables.table_metadata import range_indexes
 
     with file:
         if not _has_own_types(file.schema_arrow) or range_indexes(file.schema_arrow):
@@ -320,15 +326,6 @@ def _assemble(
     read: returns the columns with some names. It extends the components of the clocks, and the
         clocks that it skips.
     """
-    from tracekit.trace.tables.row_order import in_written_order
-    from tracekit.trace.tables.table_metadata import (
-        as_filtered,
-        declarations_in,
-        removed_rows,
-        restore_integers,
-        restore_quotes,
-    )
-
     metadata = declarations_in(schema)
     inferred = _check_version(metadata, place)
     removed = removed_rows(metadata, total_rows or rows, place)
@@ -422,8 +419,6 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
     Raises TracekitError like `read_parquet`.
     """
     import pyarrow.parquet as pq
-
-    from tracekit.trace.tables.row_groups import SharedFile
 
     if not path.is_file():
         raise TracekitError("TK101", "the file does not exist", at=str(path))
@@ -597,8 +592,6 @@ def _read_columns(
     processes: list[str],
     skipped: list[SetAside],
 ) -> dict[str, AnyColumn]:
-    from tracekit.trace.tables.row_groups import members_by_group, read_columns
-
     rows = file.metadata.num_rows
     schema = file.schema_arrow
     members = {name: members_by_group(file, name) for name in names}
@@ -706,16 +699,12 @@ def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
     """
     import pyarrow.parquet as pq
 
-    from tracekit.trace.files import kinds
-
     how = {"compression": "zstd", "row_group_size": 1 << 20, "write_page_checksum": True}
     write_whole(path, partial(pq.write_table, to_table(trace), **how), kinds.PARQUET)
 
 
 def to_table(trace: Trace) -> pa.Table:
     """Returns the trace as the Arrow table, with metadata, that a native file holds."""
-    from tracekit.trace.tables.table_metadata import with_pandas_attrs
-
     arrays: dict[str, Any] = {
         "process": pa.DictionaryArray.from_arrays(
             pa.array(trace.process), pa.array(trace.processes, pa.string())

@@ -19,7 +19,7 @@ from enum import Enum, auto
 from fnmatch import fnmatchcase
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
@@ -45,10 +45,7 @@ from tracekit.trace.provenance.guesses import (
 from tracekit.trace.provenance.skip_codes import UNLISTED_VALUE, count_by_code, skip_code
 from tracekit.trace.run import DECLARED, SUBJECTS, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
-
-if TYPE_CHECKING:
-    from tracekit.base.event_names import EventNames
-
+lazy from tracekit.base.event_names import EventNames
 
 UNDECLARED = Statement(
     Assumed.READER,
@@ -614,8 +611,6 @@ class Trace:
 
     @cached_property
     def _event_names(self) -> EventNames:
-        from tracekit.base.event_names import EventNames
-
         return EventNames(self.processes, self.process, self.run_seq)
 
     def _no_such_event(self, event: str) -> TracekitError:

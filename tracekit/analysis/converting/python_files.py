@@ -20,7 +20,11 @@ from tracekit.trace.parquet import Progress
 from tracekit.trace.provenance.accounts import DRAFTED, has_other_lines
 from tracekit.trace.provenance.fingerprints import take_fingerprint
 from tracekit.trace.trace import Trace, require_trace
-lazy from tracekit.inputs.whole.python_values import DataFrameLike, Source
+lazy from tracekit.analysis.converting.converted_drafts import with_suspicions, without_labels
+lazy from tracekit.analysis.converting.skipped_logs import with_skipped_logs
+lazy from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_prose
+lazy from tracekit.inputs.settings import Settings
+lazy from tracekit.inputs.whole.python_values import DataFrameLike, Source, traces_of, warn
 lazy from tracekit.trace.origins.stamp import Writer
 
 
@@ -90,11 +94,6 @@ def _with_file(trace: Trace, path: Path) -> Trace:
 
 
 def _read_like_analyze(source: Source, choices: tuple[Choice, ...] = ()) -> list[Trace]:
-    from tracekit.analysis.converting.converted_drafts import with_suspicions, without_labels
-    from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_prose
-    from tracekit.inputs.settings import Settings
-    from tracekit.inputs.whole.python_values import traces_of
-
     traces = []
     for trace in traces_of(source, Settings(from_=choices)):
         # `Trace.to_pandas` leaves the log's text behind, and cannot look for misreadings itself.
@@ -108,8 +107,6 @@ def _prefer_fuller(known: list[Trace], path: Source) -> list[Trace]:
 
     The checks need the columns that a draft finds, and programs rely on the file's own.
     """
-    from tracekit.inputs.whole.python_values import warn
-
     try:
         drafted = _read_like_analyze(path)
     except TracekitError:
@@ -165,11 +162,7 @@ WEIGHED = {Key.ONE_CLIENT, Key.STRAY_LINES, Key.UNREAD_PARTS}
 def keep_doubts(trace: Trace) -> Trace:
     """Declares the doubts that only a run's own files show, so that a copy of it has them too."""
     if trace.notes:
-        from tracekit.analysis.converting.skipped_logs import with_skipped_logs
-
         trace = with_skipped_logs(trace)
     if DRAFTED in readers_of(trace) or not WEIGHED.isdisjoint(map(key_of, trace.inferred)):
-        from tracekit.analysis.converting.converted_drafts import with_suspicions
-
         trace, _ = with_suspicions(trace)
     return trace

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tracekit.analysis.follow.inputs import Arrival
 from tracekit.analysis.follow.recent import FileTail
@@ -25,9 +25,11 @@ from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import WEIGHT, SetAside, SetAsides, Trace
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
+lazy from tracekit.inputs.assemble.described_runs import group_described
+lazy from tracekit.inputs.read.descriptions.doubts.unused_templates import (
+    UnusedTemplate,
+    find_unused,
+)
 
 SPREAD = 256
 """How many evenly spread rows a log's sample has."""
@@ -170,8 +172,6 @@ def find_unused_templates(logs: Sequence[FollowedLog], config: Config) -> Iterat
     read = [log for log in logs if log.summary]
     choices = dict.fromkeys(choice for log in read for choice in config.settings(log.name).from_)
     for choice in filter(has_lines, choices):
-        from tracekit.inputs.read.descriptions.doubts.unused_templates import find_unused
-
         own = [log for log in read if choice in config.settings(log.name).from_]
         yield from find_unused(
             choice.load().lines, (account for log in own for account in log.sample.accounts)
@@ -256,8 +256,6 @@ def _only_run(logs: Origins) -> Origins:
     """Raises TracekitError TK114 if `new-run` lines put the logs' events in different runs."""
     if not any(map(is_unlinked, logs)):
         return logs
-    from tracekit.inputs.assemble.described_runs import group_described
-
     first, *others = group_described(logs, lambda alike: [alike], join=True)
     if others:
         names = ", ".join(name for (name,) in logs.values())

@@ -37,6 +37,7 @@ from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.provenance.accounts import proposals_of
 from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
+lazy from tracekit.inputs.whole.row_kinds.proposing import propose
 
 
 def final_result(checker: Checker, stalls: StallWatch, is_cut_short: bool) -> RunResult:
@@ -61,8 +62,6 @@ def final_result(checker: Checker, stalls: StallWatch, is_cut_short: bool) -> Ru
 
 def _with_kinds(result: RunResult, logs: Sequence[FollowedLog]) -> RunResult:
     """Lists the kinds of rows in each proposal, from the start of the logs that it has read."""
-    from tracekit.inputs.whole.row_kinds.proposing import propose
-
     filled = {}
     for bare in result.proposals:
         own = (log for log in logs if log.summary and bare in proposals_of(log.sample.accounts))

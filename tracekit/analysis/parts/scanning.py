@@ -31,6 +31,7 @@ from tracekit.trace.parquet import Progress, open_parquet, skipped_before
 from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.tables.table_metadata import declarations_in, removed_rows
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.chunked import read_in_chunks
 
 Scanned = tuple[ChunkReader, list[ChunkSummary]]
 
@@ -84,8 +85,6 @@ def scan_text(
 
     Raises like `read_in_chunks`.
     """
-    from tracekit.inputs.chunked import read_in_chunks
-
     chunks = _with_row_numbers(read_in_chunks(path, choices, size, progress))
     return [
         (InScratch.of(chunk, scratch), [replace(ChunkSummary.of(chunk), dropped_repeats=False)])

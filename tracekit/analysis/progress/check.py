@@ -1,7 +1,6 @@
 """Adds what is known about progress to a result, and the verdict if ``--check progress`` asks."""
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -17,9 +16,12 @@ from tracekit.trace.provenance.accounts import DRAFTED, Account, has_other_lines
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-
-if TYPE_CHECKING:
-    from tracekit.analysis.progress.search import StallSearch
+lazy from tracekit.analysis.progress.endings import remark_on
+lazy from tracekit.analysis.progress.last_states import add_last_states
+lazy from tracekit.analysis.progress.search import StallSearch
+lazy from tracekit.analysis.summary.model import TROUBLE
+lazy from tracekit.analysis.summary.stores import summarize_store
+lazy from tracekit.analysis.summary.unread import summarize_files
 
 FEW_EVENTS = 5
 
@@ -55,9 +57,6 @@ def _with_stall_and_summary(result: RunResult, execution: Execution, is_asked: b
 
 def _with_last_states(result: RunResult, execution: Execution) -> RunResult:
     """The states take the place of the logs' last lines."""
-    from tracekit.analysis.progress.last_states import add_last_states
-    from tracekit.analysis.summary.model import TROUBLE
-
     if execution.excerpt is not None:
         return result
     stall = add_last_states(result.stall, execution.trace)
@@ -67,9 +66,6 @@ def _with_last_states(result: RunResult, execution: Execution) -> RunResult:
 
 def with_summary(result: RunResult, trace: Trace) -> RunResult:
     """Adds all that a run's files say, whatever was read from them."""
-    from tracekit.analysis.progress.endings import remark_on
-    from tracekit.analysis.summary.unread import summarize_files
-
     summary = summarize_files(trace.files)
     return replace(result, log_summary=summary, stall=result.stall or remark_on(summary))
 
@@ -77,8 +73,6 @@ def with_summary(result: RunResult, trace: Trace) -> RunResult:
 def _with_node_logs(result: RunResult, trace: Trace) -> RunResult:
     if not any(path.name in STORED for path in trace.files):
         return result
-    from tracekit.analysis.summary.stores import summarize_store
-
     needs_lead = result.verdict is Verdict.UNKNOWN or result.stall is not None
     return replace(
         result, log_summary=summarize_store(trace.files, needs_lead) or result.log_summary

@@ -14,6 +14,7 @@ from tracekit.checks.rules.work import Work, chronology_of
 from tracekit.trace.origins.runner_tests import PASSED, marked_test
 from tracekit.trace.provenance.accounts import has_other_lines, note_on_left_out_logs
 from tracekit.trace.trace import has_several_logs
+lazy from tracekit.checks.leaders.progress import find_last_candidates
 
 
 class Obstacle(NamedTuple):
@@ -122,8 +123,6 @@ def find_missing_evidence(logs: Logs, works: Iterable[Work]) -> Iterator[Obstacl
             "read its last lines; if the test stopped it, describe that line (=> crash)",
         )
     if not logs.execution.derive(chronology_of).is_shared:
-        from tracekit.checks.leaders.progress import find_last_candidates
-
         for candidate in sorted(find_last_candidates(logs.execution)):
             yield Obstacle.of(
                 f"the log of {candidate} ends during an election, and without times "

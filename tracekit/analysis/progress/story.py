@@ -20,6 +20,7 @@ from tracekit.english.activity import CAMPAIGNS, IN_VAIN, RECEIVES, TIMER
 from tracekit.trace.provenance.accounts import DRAFTED, NEAR_MISS, Account
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.progress.near_misses import may_end_wait
 
 IF_STOPPED = "If the test stopped {name}, describe that line (=> crash or => disconnect)."
 
@@ -106,8 +107,6 @@ def _may_be_misread(account: Account, overdue: Overdue, logs: Logs) -> bool:
     """Whether a log may show the end of a wait in a line that was not understood."""
     if not account.is_described:
         return account.reader == DRAFTED
-    from tracekit.analysis.progress.near_misses import may_end_wait
-
     near = [shape for shape in account.shapes if shape.fields or shape.likeness == NEAR_MISS]
     return any(may_end_wait(shape, account, overdue, logs) for shape in near)
 

@@ -17,6 +17,10 @@ from tracekit.english.activity import TESTER_FAULT
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.faults.fault_periods import CONDITIONS
+lazy from tracekit.analysis.summary.testers import find_failures
+lazy from tracekit.checks.leaders.progress import find_short_reigns
+lazy from tracekit.checks.rules.calls import describe_errors
+lazy from tracekit.inputs.parse.runners.headers import JUNIT_PASSES, PASSES
 
 MAX_LOGS = 20
 """Silent servers are looked for in at most this many logs."""
@@ -90,8 +94,6 @@ def find_missed_target(execution: Execution) -> Stall | None:
     first = Note(
         "This is the first call that did not.", trace.event(failed[0]), trace.source(failed[0])
     )
-    from tracekit.checks.rules.calls import describe_errors
-
     ends = calls.completion[(calls.outcome != Outcome.OK) & (calls.completion >= 0)]
     notes = (first, *as_notes(describe_errors(trace, ends), trace))
     return Stall(
@@ -110,8 +112,6 @@ def find_churn(logs: Logs) -> Stall | None:
     trace = logs.trace
     if execution.topics.isdisjoint(WORK_FOR["leaders.progress"]):
         return None
-    from tracekit.checks.leaders.progress import find_short_reigns
-
     elected = find_short_reigns(execution)
     if not len(elected):
         return None
@@ -164,8 +164,6 @@ def quote_failed_test(logs: Logs) -> list[Quote]:
             and len(log.rows)
             and (line := log.searched.find_last(FAILS, log.numbers[-1] - NEARBY))
         ):
-            from tracekit.analysis.summary.testers import find_failures
-
             stretch = log.around(line)
             failures = find_failures(stretch.table) if stretch.table else []
             return [quote(stretch, "tester", at) for lines in failures[-1:] for at in lines]
@@ -190,15 +188,11 @@ def quote_silent_servers(logs: Logs) -> list[Quote]:
 
 def has_passed_test(logs: Logs) -> bool:
     """Whether a tester is content with the end of the run."""
-    from tracekit.inputs.parse.runners.headers import PASSES
-
     return _has_final_line(logs, PASSES)
 
 
 def has_junit_pass(logs: Logs) -> bool:
     """Whether the run ends with JUnit's OK, which decides no verdict."""
-    from tracekit.inputs.parse.runners.headers import JUNIT_PASSES
-
     return _has_final_line(logs, JUNIT_PASSES)
 
 

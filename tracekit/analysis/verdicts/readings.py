@@ -22,6 +22,7 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.guesses import PASS, RIVALS, Alternative, Guess
 from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.verdicts.outcomes import guess_outcomes
 
 
 def try_alternatives(
@@ -80,8 +81,6 @@ def without_presumed_outcomes(
     violated = [result for result in results if result.verdict is Verdict.VIOLATED]
     if not violated:
         return results
-    from tracekit.analysis.verdicts.outcomes import guess_outcomes
-
     guess = guess_outcomes(execution)
     if guess is None:
         return results

@@ -15,6 +15,7 @@ from tracekit.history.operations import Operations, Outcome, client_rows
 from tracekit.order.faults.fault_periods import fault_periods
 from tracekit.registry import check_names
 from tracekit.results import CheckResult, Verdict
+lazy from tracekit.history.models.choice import unknown_functions
 
 PROTOCOLS = frozenset({
     "atomic-commit", "broadcast", "consensus", "dht", "generals", "lock", "partition", "paxos", "pbft", "raft", "smr",
@@ -105,8 +106,6 @@ def _count_during_faults(
 def _count_unchecked(
     execution: Execution, operations: Operations, results: Sequence[CheckResult]
 ) -> int:
-    from tracekit.history.models.choice import unknown_functions
-
     # A model or a rule of the user's own may know any call.
     has_monitor = any(_family(result.check) == "monitor" for result in results)
     f = operations.f

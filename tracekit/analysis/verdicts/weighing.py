@@ -63,6 +63,14 @@ from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, Guess, guesses_am
 from tracekit.trace.run import SUBJECTS
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, TIME_IS, Trace, is_converted
 from tracekit.vocabulary.near_misses import misspellings
+lazy from tracekit.analysis.verdicts.advice import advise
+lazy from tracekit.analysis.verdicts.call_times import guess_ends
+lazy from tracekit.analysis.verdicts.draft_advice import describe_guess
+lazy from tracekit.analysis.verdicts.draft_suspicions import sift_violations
+lazy from tracekit.analysis.verdicts.readings import try_alternatives, without_presumed_outcomes
+lazy from tracekit.analysis.verdicts.single_tests import judge_single_tests
+lazy from tracekit.english.headers import shorten_line
+lazy from tracekit.trace.damage.torn import guess_whole_lines
 
 CHECK_READING = {
     "f": "consistency.linearizable",
@@ -95,13 +103,9 @@ def weigh(
     """
     trace = execution.trace
     if trace.run.marks.has_several_tests:
-        from tracekit.analysis.verdicts.single_tests import judge_single_tests
-
         results, judge = judge_single_tests(results, execution, judge)
     results = [_without_misreadings(result, execution, judge) for result in results]
     if OUTCOME_WORD in trace.whole:
-        from tracekit.analysis.verdicts.readings import without_presumed_outcomes
-
         results = without_presumed_outcomes(results, execution, judge)
 
     doubts = [
@@ -111,8 +115,6 @@ def weigh(
     for guess, scope in _guesses(results, execution):
         if guess.declare.removeprefix("--check ") in named:
             continue
-        from tracekit.analysis.verdicts.readings import try_alternatives
-
         doubts += try_alternatives(results, scope, guess, execution, judge)
 
     weighed = apply_doubts(doubts, results)
@@ -121,8 +123,6 @@ def weigh(
     results = list(weighed.values())
     if all(result.verdict is Verdict.HOLDS for result in results if result.required):
         return results
-    from tracekit.analysis.verdicts.advice import advise
-
     return advise(results, execution, judge)
 
 
@@ -136,8 +136,6 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return result
     if _is_sample(trace):  # The parts have sifted their violations, whose events it lacks.
         return result
-    from tracekit.analysis.verdicts.draft_advice import describe_guess
-    from tracekit.analysis.verdicts.draft_suspicions import sift_violations
 
     def is_read(field: str) -> bool:
         return reads(result.check, (field,))
@@ -286,8 +284,6 @@ def _whole_lines(execution: Execution) -> Guess | None:
     trace = execution.trace
     if _is_sample(trace) or MAY_BE_TORN not in trace:
         return None
-    from tracekit.trace.damage.torn import guess_whole_lines
-
     return guess_whole_lines(trace)
 
 
@@ -365,8 +361,6 @@ def _lines_not_understood(
 
 
 def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) -> Doubt:
-    from tracekit.english.headers import shorten_line
-
     first = shapes[0]
     total = sum(shape.count for shape in shapes)
     quote = f": {shorten_line(first.quote or first.example)}" if first.example else ""
@@ -425,8 +419,6 @@ def _guesses(
                 of_checks.setdefault(guess, set()).update({result.check}, dependents)
     violated = {result.check for result in results if result.verdict is Verdict.VIOLATED}
     if violated and TIME_IS in execution.trace and not _is_sample(execution.trace):
-        from tracekit.analysis.verdicts.call_times import guess_ends
-
         of_checks |= dict.fromkeys(guess_ends(execution), violated)
     return [
         *((guess, None) for guess in guesses_of_run(execution) if guess.alternatives),

@@ -32,6 +32,7 @@ from tracekit.results import Violation
 from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import is_content
+lazy from tracekit.checks.channel.strays import describe_strays
 
 Fact = Callable[[int, int], Any]
 """Computes a fact from the rows of a message's receive and send."""
@@ -378,8 +379,6 @@ def _name_strays(c: Channels) -> str:
         return ""
     if trace.is_kind(Kind.FAULT).any():
         return ""
-    from tracekit.checks.channel.strays import describe_strays
-
     return describe_strays(c.messages)
 
 

@@ -28,6 +28,8 @@ from tracekit.kernels.engine import kernels
 from tracekit.order.vector_clocks.swapped import may_be_swapped
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
+lazy from tracekit.checks.clock.printed import find_notes, find_printed
+lazy from tracekit.order.messages.multicasts import find_copies, find_possible_copies
 
 WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = (
     range(1, 8)
@@ -264,8 +266,6 @@ class LogicalClocks(RowView):
         is_same = self.has_same_stamp(rows, before) & ~self.timed.restarted[rows]
         if not is_same.any():
             return rows[:0], rows[:0]
-        from tracekit.order.messages.multicasts import find_copies, find_possible_copies
-
         rows = rows[is_same]
         before = before[is_same]
         possible = find_possible_copies(self.trace, rows, before)
@@ -280,8 +280,6 @@ class LogicalClocks(RowView):
         rows = difference(rows, self._shared_lines.rows)
         if not len(rows):
             return rows, rows
-        from tracekit.checks.clock.printed import find_notes
-
         return find_notes(self.trace, self.timed, self.clock, rows)
 
     @property
@@ -585,8 +583,6 @@ class CountingClocks(LogicalClocks):
         return np.full(len(rows), False)
 
     def _find_printed(self) -> Bool:
-        from tracekit.checks.clock.printed import find_printed
-
         printed = find_printed(self.trace, self.timed, self.clock, self.zero)
         rows = np.flatnonzero(printed & (self.clock == self.clock[self.timed.before]))
         printed[rows] = ~self.has_forgotten(rows)

@@ -14,7 +14,6 @@ what is missing come from `tracekit.checks.rules.gaps`.
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -34,9 +33,7 @@ from tracekit.trace.join import first_seqs
 from tracekit.trace.provenance.accounts import list_lost
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import SkipKind, Trace, has_several_logs
-
-if TYPE_CHECKING:
-    from tracekit.checks.rules.check import CheckFunction
+lazy from tracekit.checks.rules.check import CheckFunction
 
 HARMLESS_FIELDS = frozenset({"lamport", "vclock", "message", "peer", "name", "source", "line"})
 """Fields that no history uses. The same goes for the fields of a domain, whose names contain a

@@ -10,7 +10,6 @@ shows the start of its call instead, the call ended before its client's next one
 """
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -23,9 +22,7 @@ from tracekit.history.operations import BEGINNING, NEVER, Operations, overlappin
 from tracekit.results import CheckResult
 from tracekit.trace.provenance.marks import TimeIs
 from tracekit.trace.trace import TIME_IS
-
-if TYPE_CHECKING:
-    from tracekit.checks.rules.check import CheckFunction
+lazy from tracekit.checks.rules.check import CheckFunction
 
 BY_CLIENT_ORDER = "--expect sequential, which needs only the order of each client's calls"
 GIVE_DURATION = (

@@ -41,6 +41,7 @@ from tracekit.history.models.assignments import READ, functions_of
 from tracekit.history.sessions import AMBIGUOUS, INITIAL
 from tracekit.results import CheckResult, Verdict
 lazy from tracekit.checks.consistency.linearizability.check import linearizable
+lazy from tracekit.checks.consistency.reads_from import formula, witness
 
 ONE_ORDER_OF_WRITES = "constraints on one order of all writes"
 
@@ -150,7 +151,7 @@ class _SessionCheck:
         self, history: SessionHistory, options: Options, undecided: CheckResult
     ) -> CheckResult:
         """Searches for the writes that the reads saw. The check itself judges what is found."""
-        from tracekit.checks.consistency.reads_from import formula, search, witness
+        from tracekit.checks.consistency.reads_from import search
 
         try:
             problem = search.pose_problem(self.name, history)

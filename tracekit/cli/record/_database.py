@@ -12,6 +12,7 @@ from tracekit.record.clients import require
 from tracekit.record.databases.levels import LEVELS, claims, identify, known_to_lose_updates
 from tracekit.record.transactions import WORKLOADS
 lazy from tracekit.cli.record._runs import Runs
+lazy from tracekit.record.databases.sql import Database
 lazy from tracekit.record.trial import Load
 lazy from tracekit.trace.run import Run
 
@@ -54,7 +55,7 @@ def command_for(dialect: str, summary: str) -> click.Command:
 def _run(dialect: str, url: str | None, isolation: str, workload: str, **given: Any) -> int:
     require("sqlalchemy")
     from tracekit.record.databases.recording import record
-    from tracekit.record.databases.sql import Database, parse
+    from tracekit.record.databases.sql import parse
 
     fault = given.pop("faults", None)
     faults = [fault] if fault else []

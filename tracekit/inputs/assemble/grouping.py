@@ -15,6 +15,7 @@ from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.read.mappings.shipped import FORMATS
 
 HOUR_NS = 3600 * 10**9
 MAX_TRIED = 12
@@ -125,8 +126,6 @@ def _repeats_a_process(logs: Sequence[Trace]) -> bool:
 
 def is_mapped(log: Trace) -> bool:
     """Whether it is a program's own log, which a mapping has read."""
-    from tracekit.inputs.read.mappings.shipped import FORMATS
-
     if log.run.marks.is_unlinked or any(names_file(one.reader) for one in log.accounts):
         return True
     shipped = {format.name for format in FORMATS}

@@ -28,6 +28,7 @@ from tracekit.trace.join import first_seqs, has_line_order
 from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.read.mappings.rows.table import stem
 
 MAX_CANDIDATES = 256
 """A log is compared with this many of the series that ended last before it."""
@@ -125,8 +126,6 @@ def _with_plain_clients(log: Trace) -> Trace:
     """
     if "f" not in log or all(account.reader != DRAFTED for account in log.accounts):
         return log
-    from tracekit.inputs.read.mappings.rows.table import stem
-
     for prefix in (f"{log.path}/", f"{stem(Path(log.path or ''))}/"):
         if all(name.startswith(prefix) for name in log.processes):
             return replace(

@@ -3,7 +3,6 @@
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from tracekit.inputs.chunked.adapter import Adapter
 from tracekit.inputs.chunked.jepsen import Maps, OperationLines
@@ -31,9 +30,10 @@ from tracekit.inputs.recognize.choose_reader import choose_reader, validate_choi
 from tracekit.inputs.whole.one_file import read_with_best_choice
 from tracekit.order.precedence.reordering import OLDEST_FIRST
 from tracekit.trace.parquet import MAGIC
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.language.mapping import MappingFile
+lazy from tracekit.inputs.chunked.described import Described
+lazy from tracekit.inputs.find.process_names import name_files
+lazy from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
+lazy from tracekit.inputs.read.language.mapping_parser import parse_mapping
 
 
 def choices_by_file(
@@ -47,8 +47,6 @@ def choices_by_file(
     for shared in set(choices.values()):
         if not any(map(has_lines, shared)):
             continue
-        from tracekit.inputs.find.process_names import name_files
-
         alike = {name: file for name, file in files.items() if choices[name] == shared}
         is_joined = bool(config.settings(*alike).join)
         names = name_files(alike.values(), join=join or is_joined)
@@ -149,8 +147,6 @@ def adapter_for(path: Path, saved: Mapping[str, str]) -> Adapter:
         return own[name]
 
     from tracekit.inputs.chunked.mapped import Mapped
-    from tracekit.inputs.read.language.mapping import UNSAVED
-    from tracekit.inputs.read.language.mapping_parser import parse_mapping
 
     mapping = mapping_of(restore_choice(name)) if name else parse_mapping(saved["draft"], UNSAVED)
     if mapping is None:
@@ -159,8 +155,6 @@ def adapter_for(path: Path, saved: Mapping[str, str]) -> Adapter:
         mapping = mapping.with_layout(file_names={str(path): saved["process"]})
     if not mapping.lines:
         return Mapped(mapping, str(path))
-    from tracekit.inputs.chunked.described import Described
-
     return Described(mapping, str(path))
 
 

@@ -26,6 +26,7 @@ from tracekit.trace.join import has_line_order
 from tracekit.trace.provenance.guesses import ANY_FIELD, Guess
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import SetAsides, Trace
+lazy from tracekit.history.numerals import settle_numerals
 
 MAX_EXAMPLE = 1 << 14
 """A longer line is repeated only if it has to be."""
@@ -152,8 +153,6 @@ class Stream:
         ]
         if {"value", "txn"}.isdisjoint(changed):
             return changed
-        from tracekit.history.numerals import settle_numerals
-
         # A checkpoint that tracekit 0.1.0 saved has the digests of canonical numbers.
         again = digests(settle_numerals(reading.trace, are_numbers=True), earlier, reading.made_up)
         return [name for name in changed if self.digests.get(name) != again.get(name)]

@@ -16,6 +16,7 @@ from tracekit.trace.provenance.guesses import ANY_FIELD, DRAFT, Alternative, Gue
 from tracekit.trace.provenance.marks import SAMPLED
 from tracekit.trace.provenance.stored_sentences import load_facts
 from tracekit.trace.trace import NO_EVENT, SetAside, SetAsides, Trace
+lazy from tracekit.inputs.read.accounts.leftovers import VARIABLE
 
 SO_FAR = "so_far"
 """The fact of a guess that later lines may settle, so that it is not handed on."""
@@ -246,8 +247,6 @@ def _tallies_from(checkpoint: Mapping[str, Any]) -> dict[Tally, int]:
 
 def _form(shape: Shape) -> str:
     """Returns what the examples of one shape have in common in every chunk."""
-    from tracekit.inputs.read.accounts.leftovers import VARIABLE
-
     return re.sub(VARIABLE, "#", shape.example)
 
 

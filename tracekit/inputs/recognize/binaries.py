@@ -6,6 +6,7 @@ from pathlib import Path
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.compression import compression_of
 from tracekit.inputs.open.text import is_binary, read_text
+lazy from tracekit.inputs.parse.json.records import parse_object
 
 TAR = rb"(?s).{257}ustar[\0 ]"
 ZIP = rb"PK(?:\x03\x04|\x05\x06)"
@@ -74,8 +75,6 @@ def refuse_container(path: Path, head: bytes) -> None:
 
 def _is_table_by_columns(path: Path) -> bool:
     """Whether a file is a frame in pandas' default layout, or in those named index and split."""
-    from tracekit.inputs.parse.json.records import parse_object
-
     table = parse_object(read_text(path))
     if table is None or len(table) < 2:
         return False

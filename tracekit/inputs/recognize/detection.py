@@ -23,6 +23,7 @@ from tracekit.trace.files.storage import VirtualPath
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import REQUIRED
 from tracekit.trace.tables.arrow_types import schema_spelling
+lazy from tracekit.trace.tables.table_metadata import declarations_in
 
 GENERIC = ("tracekit-csv", "tracekit-jsonl")
 """Formats that anyone's log may fit by accident."""
@@ -192,7 +193,5 @@ def is_declared(path: Path) -> bool:
     head = head_of(path)
     if not head.startswith(MAGIC):
         return b"tracekit." in head
-    from tracekit.trace.tables.table_metadata import declarations_in
-
     with open_parquet(path) as file:
         return "tracekit.version" in declarations_in(file.schema_arrow)

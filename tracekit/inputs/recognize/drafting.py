@@ -4,7 +4,6 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from tracekit.base.words import clean, listed, shorten
 from tracekit.inputs.open.memory_files import MemoryPath
@@ -14,12 +13,11 @@ from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.trace.parquet import MAGIC, read_encoded_table
-
-if TYPE_CHECKING:
-    from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
-    from tracekit.inputs.read.drafts.infer import Draft
-    from tracekit.inputs.recognize.kinds_of_logs import Kinds
-    from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
+lazy from tracekit.inputs.read.drafts.infer import Draft
+lazy from tracekit.inputs.recognize.kinds_of_logs import Kinds
+lazy from tracekit.inputs.recognize.unread.tables import sample_tables
+lazy from tracekit.trace.trace import Trace
 
 UNWRAP = "unwrap = true    # first remove what Docker, syslog or a similar tool added to each line"
 MAX_UNUSED = 10
@@ -42,8 +40,6 @@ def logs_in(file: Path) -> list[Path]:
     if (text := find_reversed(file)) and text.is_certain:
         file = text.oldest_first()
     if is_wrapped(head) or (has_log_records(file) and not own_reader(file, head)):
-        from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
-
         return unknown_sources(Unwrapped(file))
     return [file] if _needs_draft(file) else []
 
@@ -52,8 +48,6 @@ def is_table(file: Path) -> bool:
     """Whether a file is named like a table, and begins with rows of cells and not of sentences."""
     if TABLE_SUFFIXES.isdisjoint(map(str.lower, file.suffixes)):
         return False
-    from tracekit.inputs.recognize.unread.tables import sample_tables
-
     sample = sample_tables([file], max_bytes=1 << 20)
     return sample is not None and sample.rows > 1
 
@@ -108,8 +102,6 @@ def kinds_of(
 
     must_check: whether the caller has no use for a draft that no check can use.
     """
-    from tracekit.inputs.recognize.kinds_of_logs import Kinds
-
     draft = partial(draft_of, about=about, must_check=must_check, corrections=corrections)
     return Kinds(logs, draft, known or {})
 

@@ -24,6 +24,10 @@ from tracekit.trace.schema import FIELD, Kind
 from tracekit.trace.tables.arrow_types import ROW_LABELS
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, find_field
+lazy from tracekit.inputs.read.drafts.omissions.own_fields import (
+    may_supply_field,
+    with_drafted_fields,
+)
 
 Outcome = list[Trace] | TracekitError
 ORDERING = {"vclock", "lamport", "message", "time_ns"}
@@ -58,8 +62,6 @@ def _has_words_of_its_own(log: Trace) -> bool:
         return bool(foreign or (others and not has_own_events(log)))
     if not foreign or log.run.claims or not has_own_events(log):
         return False
-    from tracekit.inputs.read.drafts.omissions.own_fields import may_supply_field
-
     has_version = not has_key(log.inferred, Key.UNDECLARED_SCHEMA)
     is_declared = readers_of(log) == {"tracekit-jsonl"} and has_version
     return not is_declared and may_supply_field(log, foreign)
@@ -76,8 +78,6 @@ def choose_reading(drafted: Outcome, known: Outcome, file: Path | None = None) -
     if isinstance(drafted, list) and isinstance(known, list) and len(drafted) == len(known) == 1:
         is_ours = readers_of(known[0]) <= TABLES and has_own_events(known[0])
         if is_ours and DRAFTED in readers_of(drafted[0]):
-            from tracekit.inputs.read.drafts.omissions.own_fields import with_drafted_fields
-
             completed = with_drafted_fields(
                 known[0], drafted[0], has_subject=_has_subject(known[0])
             )

@@ -35,11 +35,21 @@ from tracekit.trace.files.storage import VirtualPath
 from tracekit.trace.provenance.accounts import DRAFTED, Account
 from tracekit.trace.provenance.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.assemble.continuation import confirmed, continued, find_by_content
+lazy from tracekit.inputs.assemble.grouping import is_mapped
+lazy from tracekit.inputs.assemble.name_collisions import choose_renamings
+lazy from tracekit.inputs.find.rotation import has_live_file, named_alike
+lazy from tracekit.inputs.read.drafts.infer import Draft
+lazy from tracekit.inputs.recognize.kinds_of_logs import NO_EVENTS
+lazy from tracekit.inputs.recognize.server_logs import skip
+lazy from tracekit.inputs.recognize.siblings import written_like
+lazy from tracekit.inputs.whole.guessed_lines import with_guessed_lines
+lazy from tracekit.inputs.whole.row_kinds.proposing import propose_draft
+lazy from tracekit.trace.damage.torn import with_marks_of
 lazy from tracekit.trace.provenance.proposals import Proposal, name_mapping
 
 if TYPE_CHECKING:
     from tracekit.inputs.find.rotation import Rotated
-    from tracekit.inputs.read.drafts.infer import Draft
 
 MAX_SHARED_BYTES = 4 << 20
 """Files up to this size may be read side by side. A larger one keeps all processors busy by
@@ -209,8 +219,6 @@ class Logs:
 
         It still writes what its siblings write, and a client does not.
         """
-        from tracekit.inputs.recognize.siblings import written_like
-
         similar = written_like(siblings, files.values())
         outcomes = {
             paths: self._try(file, [format]) for paths, file in files.items() if file in similar
@@ -242,9 +250,6 @@ class Logs:
         is_fallback = (is_asked and len(self.choices) > 1) or bool(corrections)
         if not any(logs_of.values()) and not is_fallback:
             return {}
-        from tracekit.inputs.recognize.kinds_of_logs import NO_EVENTS
-        from tracekit.inputs.recognize.server_logs import skip
-
         redrafted = {files[paths] for paths, logs in logs_of.items() if logs}
         known = {log: file for log, file in known.items() if file not in redrafted}
         all_logs = [log for logs in logs_of.values() for log in logs]
@@ -289,8 +294,6 @@ class Logs:
         }
         if not self.join_logs or not traces or len(distinct) != 1 or not distinct[0].is_of_prose:
             return {}
-        from tracekit.inputs.whole.guessed_lines import with_guessed_lines
-
         by_file = {files[paths]: traces.get(paths, []) for paths in outcomes}
         annotated = with_guessed_lines(by_file, distinct[0].mapping, list(drafts), self.join_logs)
         return {paths: annotated[files[paths]] for paths in traces}
@@ -301,7 +304,6 @@ class Logs:
         self, files: Mapping[str, Path], outcomes: dict[Paths, Outcome]
     ) -> dict[Paths, Outcome]:
         """Finds the files that are one log: first those that are named so, and then any others."""
-        from tracekit.inputs.assemble.continuation import find_by_content
         from tracekit.inputs.find.rotation import Rotated
 
         rotated = self._find_by_name(files, outcomes)
@@ -333,15 +335,11 @@ class Logs:
 
         Returns whether any name has changed.
         """
-        from tracekit.inputs.assemble.grouping import is_mapped
-
         if len({file.name.partition(".")[0] for file in logs}) == len(logs):
             return False
         mapped = {file: log for file, log in logs.items() if is_mapped(log)}
         if not mapped:
             return False
-        from tracekit.inputs.assemble.name_collisions import choose_renamings
-
         self._renamings = choose_renamings(mapped, self.choices, join=bool(self.join))
         return bool(self._renamings)
 
@@ -349,9 +347,6 @@ class Logs:
         self, files: Mapping[str, Path], outcomes: Mapping[Paths, Outcome]
     ) -> dict[Paths, Rotated]:
         """Finds the files named like a rotated log, or whose lines name the same server."""
-        from tracekit.inputs.assemble.continuation import confirmed, continued
-        from tracekit.inputs.find.rotation import named_alike
-
         rotated = {}
         regular_files = {path: file for path, file in files.items() if file.is_file()}
         for candidate in named_alike(regular_files):
@@ -386,8 +381,6 @@ class Logs:
 
         outcomes: those of the single files.
         """
-        from tracekit.trace.damage.torn import with_marks_of
-
         if not rotated:
             return outcomes
         rest = {
@@ -444,8 +437,6 @@ def _with_proposals(
         accounts = [one for some in traces.values() for trace in some for one in trace.accounts]
         if not any(_is_proposed_by(draft, account) for account in accounts):
             continue
-        from tracekit.inputs.whole.row_kinds.proposing import propose_draft
-
         names.append(name_mapping(*(files[paths] for paths in traces), taken=names))
         tested = {use.line for account in accounts for use in account.templates}
         proposal = propose_draft(draft, logs, names[-1], tested)
@@ -472,8 +463,6 @@ def draft_for(files: Mapping[str, Path], corrections: Sequence[str] = ()) -> Dra
 
     Raises TracekitError TK210 if they need several.
     """
-    from tracekit.inputs.find.rotation import has_live_file, named_alike
-
     rotated = list(filter(has_live_file, named_alike(files)))
     whole = [
         existing(file)

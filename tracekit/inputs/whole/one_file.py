@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeGuard
+from typing import TypeGuard
 
 from tracekit.base.line_options import Lines, as_lines
 from tracekit.base.memory import sharing_results
@@ -43,9 +43,19 @@ from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_par
 from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, TemplateUse
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import find_field
-
-if TYPE_CHECKING:
-    from tracekit.inputs.open.reversed_text import ReversedText
+lazy from tracekit.inputs.assemble.linking import finish_run
+lazy from tracekit.inputs.find.part_order import without_false_order
+lazy from tracekit.inputs.find.rotation import JoinedPath
+lazy from tracekit.inputs.open.reversed_text import ReversedText
+lazy from tracekit.inputs.read.descriptions.doubts.near_misses import doubts_of_near_misses
+lazy from tracekit.inputs.read.descriptions.doubts.unused_templates import require_matches
+lazy from tracekit.inputs.read.language.corrections import not_a_table
+lazy from tracekit.inputs.read.mappings.reader import read_spans_with
+lazy from tracekit.inputs.whole.reversed_file import read_reversed
+lazy from tracekit.inputs.whole.reversed_table import find_reversed_rows
+lazy from tracekit.inputs.whole.table_file import read_rows
+lazy from tracekit.inputs.whole.user_function import read_with_function
+lazy from tracekit.inputs.whole.wrapped_file import read_wrapped
 
 Reader = Callable[[Path, Sequence[Choice]], list[Trace]]
 """Reads the executions in a file, as `read_file` does."""
@@ -107,8 +117,6 @@ def read_file(
 
     read = partial(_read_logs, choices=choices, progress=progress)
     if text := _find_reversed(file, choices):
-        from tracekit.inputs.whole.reversed_file import read_reversed
-
         traces = read_reversed(text, read)
     else:
         traces = read(file)
@@ -123,31 +131,23 @@ def _find_reversed(file: Path, choices: Sequence[Choice]) -> ReversedText | None
     if find_function(choices):
         return None
     for choice in filter(has_lines, choices):
-        from tracekit.inputs.whole.reversed_table import find_reversed_rows
-
         return find_reversed_rows(file, choice.load().lines)
     return find_reversed(file)
 
 
 def _read_logs(file: Path, choices: Sequence[Choice], progress: Progress | None) -> list[Trace]:
     if find_function(choices):
-        from tracekit.inputs.whole.user_function import read_with_function
-
         traces = read_with_function(choices, [file])[0]
     elif len(choices) > 1:
         _, traces = read_with_best_choice(file, choices, progress)
     else:
         traces = _read_with(file, choices[0] if choices else None, progress)
     if isinstance(file, MemoryPath) and file.origin and file.origin.ranks is not None:
-        from tracekit.inputs.find.part_order import without_false_order
-
         traces = [without_false_order(trace, file.origin, file.origin.ranks) for trace in traces]
     with sharing_results():  # Each run looks for its times in the same text.
         ordered = [in_real_order(trace, file) for trace in traces]
     notes = (note for trace in traces for account in trace.accounts for note in account.notes)
     if has_key(notes, Key.ONLY_LOG_RECORDS):
-        from tracekit.inputs.find.rotation import JoinedPath
-
         file = file.by_log_record() if isinstance(file, JoinedPath) else file
     return [with_origin(trace, file) for trace in ordered]
 
@@ -157,9 +157,6 @@ def _finish_described(file: Path, logs: list[Trace], choices: Sequence[Choice]) 
 
     One of several files has been given a name, and must wait.
     """
-    from tracekit.inputs.assemble.linking import finish_run
-    from tracekit.inputs.read.descriptions.doubts.unused_templates import require_matches
-
     if any(isinstance(choice, WithMapping) and choice.file_names for choice in choices):
         return logs if len(logs[0]) else _beside_described(file, logs[0])
     for choice in filter(has_lines, choices):
@@ -174,8 +171,6 @@ def _beside_described(file: Path, empty: Trace) -> list[Trace]:
 
     It may be the clients' history.
     """
-    from tracekit.inputs.read.descriptions.doubts.near_misses import doubts_of_near_misses
-
     nearly_matches = empty.set_aside.counts.keys() - {NOT_DECODED} or doubts_of_near_misses(empty)
     if nearly_matches or any(account.used for account in empty.accounts):
         return [empty]
@@ -196,18 +191,12 @@ def _read_with(file: Path, choice: Choice | None, progress: Progress | None) -> 
     is_parquet = head.startswith(MAGIC)
     is_corrected = isinstance(choice, ByDraft) and choice.corrections and not choice.draft_for(file)
     if is_corrected and head and not logs_in(file):
-        from tracekit.inputs.read.language.corrections import not_a_table
-
         raise not_a_table(file)
     if choice == NATIVE or (is_parquet and _is_native(file, choice)):
         traces = [read_parquet(file, progress=progress, find_field=find_field)]
     elif is_parquet and not _maps_spans(choice):
-        from tracekit.inputs.whole.table_file import read_rows
-
         traces = read_rows(file, read_encoded_table(file), choice)
     elif is_wrapped(head) or _reads_log_records(file, head, choice):
-        from tracekit.inputs.whole.wrapped_file import read_wrapped
-
         return read_wrapped(file, choice)
     else:
         traces = read_log(file, choice)
@@ -238,8 +227,6 @@ def read_span_files(files: Sequence[Path], choices: Sequence[Choice]) -> list[Tr
     choice = choices[0] if len(choices) == 1 else None
     if len(files) < 2 or not _maps_spans(choice):
         return []
-    from tracekit.inputs.read.mappings.reader import read_spans_with
-
     return [read_spans_with(files, choice.load())]
 
 

@@ -4,7 +4,6 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath
@@ -16,10 +15,11 @@ from tracekit.inputs.recognize.catalog import format_named, is_built_in
 from tracekit.inputs.recognize.choice import ByDraft, Choice
 from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
 from tracekit.trace.trace import SkipKind, Trace
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.drafts.infer import Draft
-    from tracekit.inputs.read.language.mapping import MappingFile
+lazy from tracekit.inputs.read.accounts.ledger import Ledger
+lazy from tracekit.inputs.read.descriptions.reader import read_described
+lazy from tracekit.inputs.read.drafts.infer import Draft
+lazy from tracekit.inputs.read.language.mapping import MappingFile
+lazy from tracekit.inputs.whole.mapped_tests import read_tests, with_tests
 
 MISFITS = ("TK201", "TK204", "TK210")
 """The errors of a reader that was given another program's log."""
@@ -55,14 +55,10 @@ def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:
 
     refuse_known_binary(log, head_of(log))
     if mapping.tests and not mapping.lines:
-        from tracekit.inputs.whole.mapped_tests import read_tests
-
         return [read_tests(log, mapping)]
     if not mapping.lines:
         trace = read_with(log, mapping)
         return _with_tests([trace], log) if mapping.drafted else [trace]
-    from tracekit.inputs.read.descriptions.reader import read_described
-
     return read_described(log, mapping)
 
 
@@ -86,8 +82,6 @@ def read_known(log: Path, format: Format) -> list[Trace]:
         traces = format.read(log)
     if len(traces) != 1 or traces[0].accounts or "line" not in traces[0] or is_binary(head_of(log)):
         return traces
-    from tracekit.inputs.read.accounts.ledger import Ledger
-
     # Only the plugin could say which of the other lines matter.
     return [
         Ledger(log.name, format.name, read_text(log)).close(traces[0], Clues(by_likeness=False))
@@ -98,8 +92,6 @@ def _with_tests(traces: list[Trace], log: Path) -> list[Trace]:
     """A library's log may be the output of its tests. Other logs do not pay for the imports."""
     if len(traces) != 1 or not re.search(SIGN_OF_TESTS, head_of(log)):
         return traces
-    from tracekit.inputs.whole.mapped_tests import with_tests
-
     return [with_tests(traces[0], log)]
 
 

@@ -35,6 +35,10 @@ from tracekit.trace.schema import FIELD, Kind
 from tracekit.trace.tables.arrow_types import as_column, schema_spelling, without_views
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, find_field
+lazy from tracekit.inputs.recognize.unread.tables import suggest_columns
+lazy from tracekit.inputs.whole.table_file import is_only_for_ids, without_events
+lazy from tracekit.inputs.whole.unread import HELP_WIDTH, propose_unread
+lazy from tracekit.trace.tables.table_metadata import DECODED, own_entries
 
 FILL_IN_PYTHON = (
     "Replace each VERB, and pass the lines that matter as lines=[...] (tracekit explain lines).\n"
@@ -118,8 +122,6 @@ def warn(note: str) -> None:
 
 def _read_frame(source: Any, settings: Settings) -> Trace:
     """Reads a table. For ``per``, its rows stay with the run as its file."""
-    from tracekit.inputs.whole.table_file import is_only_for_ids, without_events
-
     columns, metadata = _split_columns(source)
     is_declared = any(os.fsdecode(key).startswith("tracekit.") for key in metadata or ())
     files = (_as_parquet(columns),) if settings.per and not is_declared else ()
@@ -135,8 +137,6 @@ def _read_frame(source: Any, settings: Settings) -> Trace:
 
 def _split_columns(source: Any) -> tuple[dict[str, Values], Any]:
     """Returns the columns of a table, and its metadata."""
-    from tracekit.trace.tables.table_metadata import DECODED, own_entries
-
     if hasattr(source, "iloc"):
         source = _with_columns_of_index(source)
         validate_columns([str(name) for name in source.columns], "table")
@@ -249,9 +249,6 @@ def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) 
     )
     if logs:
         return next(iter(logs))
-    from tracekit.inputs.recognize.unread.tables import suggest_columns
-    from tracekit.inputs.whole.unread import HELP_WIDTH, propose_unread
-
     if choices:
         raise suggest_columns(errors["table"], [file])
     if proposal := propose_unread([file]):

@@ -38,7 +38,27 @@ from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, note_skippe
 from tracekit.trace.provenance.fingerprints import take_fingerprint
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.trace import Trace
+lazy from tracekit.english.activity import REPLICATING
+lazy from tracekit.inputs.assemble.described_runs import group_described
+lazy from tracekit.inputs.assemble.grouping import (
+    group_by_period,
+    guess_joined,
+    guess_separate,
+    is_mapped,
+    seem_one_run,
+    split_by_folder,
+)
 lazy from tracekit.inputs.assemble.hosts import guess_separate_hosts, name_by_files, seem_hosts
+lazy from tracekit.inputs.assemble.linking import finish_run
+lazy from tracekit.inputs.read.drafts.gate.whole_run import doubt_choices
+lazy from tracekit.inputs.read.formats.tracing.span_files import merge_traced
+lazy from tracekit.inputs.recognize.server_line import SKIPPED
+lazy from tracekit.inputs.recognize.server_logs import ServerLogs
+lazy from tracekit.inputs.whole.described_files import read_described_logs
+lazy from tracekit.inputs.whole.unread import add_proposal
+lazy from tracekit.inputs.whole.user_function import read_with_function
+lazy from tracekit.trace.join import join_as_asked
+lazy from tracekit.trace.origins.several_tests import as_one_test, split_into_tests
 
 if TYPE_CHECKING:
     from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
@@ -353,8 +373,6 @@ def _read_logs(
             join_logs=join_aligned,
         )
         if _describe_lines(choices, alike.values()):
-            from tracekit.inputs.whole.described_files import read_described_logs
-
             some, errors = read_described_logs(reader, alike, unused)
         else:
             some, errors = reader.read_all(alike)
@@ -381,8 +399,6 @@ def _describe_lines(choices: Sequence[Choice], files: Iterable[Path]) -> bool:
 def _read_with_function(
     choices: Sequence[Choice], files: Mapping[str, Path], join: bool
 ) -> Origins:
-    from tracekit.inputs.whole.user_function import read_with_function
-
     by_file = read_with_function(choices, list(map(existing, files.values())), join=join)
     return {
         in_real_order(log): (path,)
@@ -395,9 +411,6 @@ def _server_logs(
     failed: Mapping[str, TracekitError], skipped: Mapping[str, str], files: Files, logs: Origins
 ) -> dict[str, str]:
     """The unreadable files that are the logs of a history's servers, with the reason to skip."""
-    from tracekit.english.activity import REPLICATING
-    from tracekit.inputs.recognize.server_line import SKIPPED
-
     histories = {log: files.paths[own[0]] for log, own in logs.items() if own and "f" in log}
     misfits = {}
     for path, error in failed.items() if histories else ():
@@ -409,8 +422,6 @@ def _server_logs(
             misfits[path] = files.paths[path]
     if not misfits:
         return {}
-    from tracekit.inputs.recognize.server_logs import ServerLogs
-
     servers = ServerLogs(list(misfits.values()), histories)
     return {path: SKIPPED for path, file in misfits.items() if servers.can_skip(file)}
 
@@ -432,8 +443,6 @@ def _may_skip(
 def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
     """The logs of each run."""
     if join is not False and any(log.run.marks.is_unlinked for log in logs):
-        from tracekit.inputs.assemble.described_runs import group_described
-
         return group_described(
             logs, partial(_group_by_content, join=join, merge_spans=merge_spans), join=bool(join)
         )
@@ -447,9 +456,6 @@ def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> li
     if excerpts and not join:
         others = {log: files for log, files in logs.items() if log not in excerpts}
         return _group(others, join, merge_spans) + _group(excerpts, False, merge_spans)
-
-    from tracekit.inputs.assemble.grouping import group_by_period, is_mapped, split_by_folder
-    from tracekit.inputs.read.formats.tracing.span_files import merge_traced
 
     merged = merge_traced(list(logs), always=bool(join) or merge_spans)
     consumed = tuple(file for log in logs if log not in merged for file in logs[log])
@@ -465,8 +471,6 @@ def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> li
 
 def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
     """For each run, what is guessed about the logs that belong to it."""
-    from tracekit.inputs.assemble.grouping import guess_joined, guess_separate, seem_one_run
-
     guesses: list[tuple[str, ...]] = [
         (guess_joined(list(logs)),) if len(logs) > 1 else () for logs in runs
     ]
@@ -517,8 +521,6 @@ def _separate_tests(run: Trace, settings: Settings) -> list[Trace]:
     # Ids are also in the lines of tests without events, which would be in none of the runs.
     if not settings.separate_tests or settings.per:
         return [run]
-    from tracekit.trace.origins.several_tests import split_into_tests
-
     return split_into_tests(run)
 
 
@@ -541,8 +543,6 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     ordered = [config.settings(*own).declare_order(log) for log, own in logs.items()]
     run = join_aligned(ordered, is_asked=is_asked, by_time=settings.order == "times")
     if settings.join and not (config.is_join_implied or settings.separate_tests):
-        from tracekit.trace.origins.several_tests import as_one_test
-
         run = as_one_test(run)
     finished = _finish(run, settings, complete)
     if run.run.marks.is_unlinked and run.run.marks.has_several_tests:
@@ -555,12 +555,8 @@ def _finish(
 ) -> Trace:
     run = change(run) if change else run
     if run.run.marks.is_unlinked:
-        from tracekit.inputs.assemble.linking import finish_run
-
         run = finish_run(run)
     if any(facts_of(phrase).get("unconfirmed") for phrase in run.inferred):
-        from tracekit.inputs.read.drafts.gate.whole_run import doubt_choices
-
         run = doubt_choices(run)
     return settings.declare(run, complete)
 
@@ -572,7 +568,7 @@ def join_aligned(logs: list[Trace], *, is_asked: bool = False, by_time: bool = F
     from tracekit.inputs.assemble.aligning import (
         align,  # a single file does not pay for these imports
     )
-    from tracekit.trace.join import join, join_as_asked
+    from tracekit.trace.join import join
 
     if is_asked:
         return join_as_asked(align(logs), by_time=by_time)
@@ -585,8 +581,6 @@ def _propose_mapping(errors: Mapping[str, TracekitError], files: Files) -> None:
         path: error for path, error in errors.items() if error.kind is ErrorKind.UNKNOWN_FORMAT
     }
     if unknown:
-        from tracekit.inputs.whole.unread import add_proposal
-
         own = {path: as_file(file) for path, file in files.paths.items() if path in unknown}
         undrafted = {path for path in own.keys() - files.named if not is_table(own[path])}
         add_proposal(unknown, own, undrafted)

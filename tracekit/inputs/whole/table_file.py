@@ -23,6 +23,8 @@ from tracekit.inputs.whole.one_log import read_log
 from tracekit.trace.parquet import read_encoded_table
 from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.read.descriptions.reader import read_described
+lazy from tracekit.inputs.read.records.finding import read_arrow_records
 
 
 def read_rows(path: Path, table: pa.Table, choice: Choice | None) -> list[Trace]:
@@ -30,8 +32,6 @@ def read_rows(path: Path, table: pa.Table, choice: Choice | None) -> list[Trace]
     chosen = choice if isinstance(choice, WithMapping) else _choose(path, table, choice)
     mapping = mapping_for(path, chosen)
     if mapping and mapping.lines:
-        from tracekit.inputs.read.descriptions.reader import read_described
-
         return read_described(path, mapping, table)
     if mapping and mapping.layout.kind in ("csv", "jsonl"):
         return [read_with(path, mapping.with_layout(kind="jsonl"), table)]
@@ -68,8 +68,6 @@ def is_only_for_ids(file: Path, settings: Settings) -> bool:
         return False
     if not is_trace(file):
         return True
-    from tracekit.inputs.read.records.finding import read_arrow_records
-
     # Anyone's table may have columns named `process` and `kind`.
     kinds = read_arrow_records(read_encoded_table(file), (), str(file)).cells("kind")
     return bool(kinds.map(str.lower).among(KINDS).mean() < 0.9)

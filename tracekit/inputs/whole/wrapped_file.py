@@ -10,7 +10,6 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -50,10 +49,10 @@ from tracekit.trace.origins.time_sources import on_machine
 from tracekit.trace.provenance.accounts import UNREAD, Account
 from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.trace import Trace
-
-if TYPE_CHECKING:
-    from tracekit.inputs.read.language.mapping import MappingFile
-
+lazy from tracekit.inputs.read.descriptions.reader import read_described
+lazy from tracekit.inputs.read.language.mapping import MappingFile
+lazy from tracekit.inputs.read.mappings.rows.table import without_extensions
+lazy from tracekit.inputs.recognize.kinds_of_logs import NO_EVENTS
 
 Read = Callable[[Path], list[Trace]]
 
@@ -92,8 +91,6 @@ def _by_content(unwrapped: Unwrapped, choice: Choice | None) -> list[Trace]:
 
     servers: list[str] = []
     if isinstance(choice, ByDraft) and unknown:
-        from tracekit.inputs.recognize.kinds_of_logs import NO_EVENTS
-
         drafts = choice.drafts
         if drafts is None:
             drafts = draft_by_kind(unknown_sources(unwrapped))
@@ -163,9 +160,6 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
 
     A template may also have been copied with its wrapper.
     """
-    from tracekit.inputs.read.descriptions.reader import read_described
-    from tracekit.inputs.read.mappings.rows.table import without_extensions
-
     unwrapped = Unwrapped(path, encoding=mapping.layout.encoding)
     sources = unwrapped.sources
     writers = Values.of(unwrapped.source_codes.astype(np.int32), list(sources))

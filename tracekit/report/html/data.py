@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import accumulate
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
@@ -67,14 +67,14 @@ from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import without_record_keys
-
-if TYPE_CHECKING:
-    from tracekit.analysis.causes.around import Nearby
-    from tracekit.analysis.ids.stories import IdGroup
-    from tracekit.analysis.stall import Outage
-    from tracekit.report.divergence import Divergence
-    from tracekit.report.html.ids import IdPages
-    from tracekit.report.html.log_summary import Section
+lazy from tracekit.analysis.causes.around import Nearby, find_surroundings
+lazy from tracekit.analysis.ids.stories import IdGroup
+lazy from tracekit.analysis.stall import Outage, choose_shown
+lazy from tracekit.report.divergence import Divergence
+lazy from tracekit.report.html.ids import IdPages
+lazy from tracekit.report.html.log_summary import Section, list_sections
+lazy from tracekit.report.html.servers import draw_servers
+lazy from tracekit.report.outages import state_outage, warn_of_outage
 
 SIZE = 12_000_000
 """The approximate maximum size of a page, in characters."""
@@ -184,8 +184,6 @@ class Report:
         """What the logs say, without the lines that the page may not have."""
         if not self.result.log_summary:
             return []
-        from tracekit.report.html.log_summary import list_sections
-
         shows_text = may_quote_logs(self.result, self.execution.trace, self.which_lines)
         return list_sections(self.result.log_summary, shows_text)
 
@@ -204,8 +202,6 @@ class Report:
         ids = self.result.ids
         if ids is None or ids.stories is None or not ids.total:
             return None
-        from tracekit.report.html.ids import IdPages
-
         articles = [article for article in self.articles if article.subject]
         may_quote = choose_id_lines(self.execution, self.which_lines)
         return IdPages(ids, self.id_groups, articles, may_quote)
@@ -218,8 +214,6 @@ class Report:
     @cached_property
     def setbacks(self) -> list[tuple[str, str]]:
         """What went wrong although every check holds, each with the anchor that tells it."""
-        from tracekit.report.outages import warn_of_outage
-
         stall = self.stall.id if self.stall else ""
         setbacks = [(self.warning, stall)]
         if self.has_failed_test:
@@ -258,8 +252,6 @@ class Report:
         }
         if not stories:
             return {}
-        from tracekit.analysis.causes.around import find_surroundings
-
         return find_surroundings(stories, self.execution, self.drawn)
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
@@ -335,8 +327,6 @@ class Report:
         """The picture of the servers' states, if the run has their logs."""
         if not self.result.outages and "server" not in self.execution.topics:
             return None
-        from tracekit.report.html.servers import draw_servers
-
         return draw_servers(self.execution, self.result.outages)
 
     @cached_property
@@ -344,9 +334,6 @@ class Report:
         """The longest outages with their headings, without the lines that the page may not have."""
         if not self.result.outages:
             return []
-        from tracekit.analysis.stall import choose_shown
-        from tracekit.report.outages import state_outage
-
         shown = choose_shown(self.result.outages)
         trace = self.execution.trace
         return [

@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tracekit.base.statements import code_of, facts_of
 from tracekit.checks.consistency.ladder import LINEARIZABLE, RELATED, in_turn
@@ -13,10 +13,10 @@ from tracekit.report.html.clocks import describe_clock
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import plain
 from tracekit.results import SERVES, CheckResult, Step, Verdict
-
-if TYPE_CHECKING:
-    from tracekit.report.divergence import Divergence
-    from tracekit.report.html.values import ValueHistories
+lazy from tracekit.report.divergence import Divergence
+lazy from tracekit.report.html.linearizations import draw_linearizations
+lazy from tracekit.report.html.sessions import draw_sessions
+lazy from tracekit.report.html.values import ValueHistories
 
 CONVERGENCE = {"consistency.eventual", "consistency.strong-eventual"}
 SESSION_MODELS = {name for name in RELATED if not name.startswith("isolation.")} - {LINEARIZABLE}
@@ -65,20 +65,14 @@ def draw_pass(
     held = {one.check: one for one in checks if one.required and one.verdict is Verdict.HOLDS}
     is_whole = execution.trace.outline is None
     if is_whole and LINEARIZABLE in held:
-        from tracekit.report.html.linearizations import draw_linearizations
-
         return execution.derive(draw_linearizations)
     of_sessions = [name for name in in_turn(RELATED & held.keys()) if name in SESSION_MODELS]
     if is_whole and of_sessions:
-        from tracekit.report.html.sessions import draw_sessions
-
         return draw_sessions(execution, held[of_sessions[0]], checks)
     return _trace_values(columns).draw_convergence() if CONVERGENCE & held.keys() else None
 
 
 def _trace_values(columns: Columns) -> ValueHistories:
-    from tracekit.report.html.values import ValueHistories
-
     return columns.execution.derive(ValueHistories)
 
 

@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -20,9 +19,7 @@ from tracekit.trace.columns import matching
 from tracekit.trace.provenance.accounts import skipped_files
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import LABEL, MAY_BE_TORN, OUTCOME_WORD, SAME_LINE, TIME_IS, Trace
-
-if TYPE_CHECKING:
-    from tracekit.inputs.lines.table import LineTable
+lazy from tracekit.inputs.lines.table import LineTable
 
 BOOKKEEPING = frozenset(
     {

@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import cache, partial
 from operator import methodcaller
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import jinja2
 from markupsafe import Markup
@@ -34,11 +34,9 @@ from tracekit.report.next_steps import next_steps, own_steps
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import require_replaceable, unwritable, write_whole
-
-if TYPE_CHECKING:
-    from tracekit.report.ci.groups import RunGroup
-    from tracekit.report.divergence import Divergence
-    from tracekit.report.html.groups import RunIndex
+lazy from tracekit.report.ci.groups import RunGroup
+lazy from tracekit.report.divergence import Divergence
+lazy from tracekit.report.html.groups import RunIndex
 
 Runs = Sequence[tuple[RunResult, Execution]]
 PathLike = os.PathLike[str] | str
@@ -96,8 +94,6 @@ def write_report(
         report.which_lines = validate_choice(lines)
     index = None
     if len(reports) > 1:
-        from tracekit.report.html.groups import RunIndex
-
         traces = [run.trace for _, run in pairs]  # type: ignore[union-attr]
         index = RunIndex(reports, traces, groups, missing)
     text = page(reports, size, assets_url, index=index).encode()

@@ -21,10 +21,12 @@ from tracekit.report.html.article import Article
 from tracekit.report.html.packing import shorten
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.guesses import PASS, guesses_among
+lazy from tracekit.checks.snapshot.catalog import JUDGES, Catalog, Verdicts
+lazy from tracekit.checks.snapshot.ledger import Ledgers
+lazy from tracekit.checks.snapshot.picture import snapshot_picture
 
 if TYPE_CHECKING:
-    from tracekit.checks.snapshot.catalog import Verdicts
-    from tracekit.checks.snapshot.ledger import Ledger, Ledgers
+    from tracekit.checks.snapshot.ledger import Ledger
 
 MAX_LISTED = 200
 MAX_ENTRIES = 10_000
@@ -90,9 +92,6 @@ class SnapshotList:
         self.by_article: dict[str, Snapshot] = {}
         if not any(name.startswith("snapshot.") for name in execution.trace.names):
             return
-        from tracekit.checks.snapshot.catalog import JUDGES, Catalog, Verdicts
-        from tracekit.checks.snapshot.ledger import Ledgers
-
         findings = [article for article in articles if article.check.check in JUDGES]
         checks = [article.check for article in findings if article.number == 1]
         checks = [check for check in checks if check.verdict is not Verdict.NOT_APPLICABLE]
@@ -159,8 +158,6 @@ class SnapshotList:
 def _build_snapshots(
     ledgers: Ledgers, verdicts: Verdicts, wanted: Sequence[int], prefix: str
 ) -> dict[int, Snapshot]:
-    from tracekit.checks.snapshot.picture import snapshot_picture
-
     built: dict[int, Snapshot] = {}
     entries = 0
     for number in dict.fromkeys(wanted):

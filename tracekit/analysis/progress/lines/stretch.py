@@ -11,6 +11,7 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
+lazy from tracekit.inputs.lines.gravity import rate_lines
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
@@ -84,7 +85,6 @@ class Stretch:
 
     def rate(self, positions: Sequence[int]) -> list[int]:
         """Returns the `Gravity` of some lines."""
-        from tracekit.inputs.lines.gravity import rate_lines
         from tracekit.inputs.lines.table import LineTable
 
         if not positions:

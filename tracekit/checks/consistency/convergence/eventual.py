@@ -55,6 +55,9 @@ from tracekit.history.sessions import MEMORIES, READS
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import IN_TURN, SUBJECTS
+lazy from tracekit.checks.consistency.convergence.disagreement import describe_key, list_values
+lazy from tracekit.checks.consistency.convergence.members import SAY_IF_GONE, why_unheard
+lazy from tracekit.checks.consistency.convergence.states.last_states import judge_last_states
 
 NAME = "consistency.eventual"
 OBJECTS = ("counter", "set", "log")
@@ -143,8 +146,6 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     """Once writes stop, all replicas eventually return the same value."""
     if not has_states(execution):
         return _judge_clients(execution, options)
-    from tracekit.checks.consistency.convergence.states.last_states import judge_last_states
-
     by_reads = _judge_clients(execution, options) if _has_reads(execution) else CheckResult()
     reads_differ = bool(by_reads.facts.get("keys_that_differ"))
     by_states = judge_last_states(execution, reads_differ=reads_differ)
@@ -242,8 +243,6 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
     facts = _visibility(execution) | _counts(final, differing)
     violations = []
     if violated:
-        from tracekit.checks.consistency.convergence.disagreement import describe_key
-
         violations = [describe_key(history, conclusive, key) for key in violated[: options.listed]]
     return CheckResult(
         examined={"keys": facts["keys_with_final_reads"], "final reads": len(final.entry)},
@@ -310,8 +309,6 @@ def _why_not_quiescent(
     if not disagreeing:
         return undeclared
 
-    from tracekit.checks.consistency.convergence.disagreement import list_values
-
     key = disagreeing[0]
     rows = np.flatnonzero(final.key == key)
     values = list_values(history, final, key)
@@ -348,8 +345,6 @@ def _why_not_covered(
 ) -> tuple[list[Statement], tuple[str, ...]]:
     """The reason if the final reads leave out a replica or a key, and what to do about it."""
     if not differing:
-        from tracekit.checks.consistency.convergence.members import SAY_IF_GONE, why_unheard
-
         if unheard := why_unheard(history, final):
             return unheard, (READ_EVERYWHERE, SAY_IF_GONE)
         if unwritten := _why_unwritten_keys_differ(history, final):

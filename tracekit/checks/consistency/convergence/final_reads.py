@@ -20,6 +20,7 @@ from tracekit.order.precedence.real_time import MINUTE_NS, PHYSICAL_CLOCKS, phys
 from tracekit.order.precedence.reordering import without_index
 from tracekit.results import CheckResult
 from tracekit.trace.trace import Trace
+lazy from tracekit.checks.consistency.convergence.printed_values import Value, parse_result
 
 GIVE_TIMES = "log a time for every call and fault, as `time_ns` or with {time} in a template"
 DECLARE_IDLE = (
@@ -274,8 +275,6 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
         calls |= {"append", "insert"}
     if operations.functions.isdisjoint(calls):
         return value
-    from tracekit.checks.consistency.convergence.printed_values import Value, parse_result
-
     adds = np.flatnonzero(isin(f.array, [f.code(name) for name in calls]))
     set_keys = operations.keys[0][adds]
     of_sets = np.flatnonzero(isin(sessions.key[reads], set_keys) & (value > 0))

@@ -14,6 +14,9 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Key, Statement
 from tracekit.inputs.open.escape_codes import has_escapes
 from tracekit.inputs.open.text import HEAD, head_of
+lazy from tracekit.english.lists import WORDS
+lazy from tracekit.inputs.open.wrappers.otlp_requests import read_protobuf
+lazy from tracekit.inputs.open.wrappers.otlp_values import occurs_in
 
 SAMPLE = 400
 """A wrapper is recognized by this many lines, of which half must have it."""
@@ -113,8 +116,6 @@ def _are_actions(names: set[str]) -> bool:
 
     Examples are ``put`` and ``recv``.
     """
-    from tracekit.english.lists import WORDS
-
     words = {
         word
         for table in ("calls", "kinds")
@@ -291,9 +292,6 @@ def has_log_records(path: Path) -> bool:
     head = head_of(path)
     if not is_otlp(head):
         return False
-    from tracekit.inputs.open.wrappers.otlp_requests import read_protobuf
-    from tracekit.inputs.open.wrappers.otlp_values import occurs_in
-
     if is_otlp_json(head):
         return occurs_in(path, re.compile(rb'"log(?:R|_r)ecords"\s*:'))
     return any(batch.records for batch in read_protobuf(path))

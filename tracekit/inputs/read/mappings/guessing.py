@@ -26,6 +26,7 @@ from tracekit.trace.provenance.guesses import (
     guesses_among,
 )
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.read.language.corrections import in_own_columns
 
 CONFIRM = "delete the line `drafted = true`"
 GIVE_MEANING = (
@@ -87,8 +88,6 @@ class Guesses:
         mapping = self.mapping
         sources = list(mapping.sources)
         if mapping.layout.corrections:
-            from tracekit.inputs.read.language.corrections import in_own_columns
-
             sources = in_own_columns(mapping)
         calls = sources[len(sources) - len(mapping.operation) :]
         choices: dict[str, Statement] = {}

@@ -11,6 +11,7 @@ from tracekit.order.precedence.real_time import Winner, choose_winner
 from tracekit.trace.columns import Column
 from tracekit.trace.provenance.guesses import IN_LINE_ORDER, Alternative, Guess
 from tracekit.trace.trace import Trace
+lazy from tracekit.inputs.parse.times.columns import rank_times
 
 DECLARE = "give every operation an :index"
 
@@ -96,7 +97,6 @@ def _ranks(times: Column | None) -> Column | None:
     """Ranks times that are not whole numbers: fractions of an unknown unit, or dates."""
     if times is None or times.texts is None:
         return None
-    from tracekit.inputs.parse.times.columns import rank_times
     from tracekit.inputs.parse.values import Values
 
     return rank_times(Values.of_texts(times.to_arrow()))
