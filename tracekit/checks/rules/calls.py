@@ -6,16 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import (
-    Bool,
-    Int64,
-    combine_codes,
-    factorize,
-    isin,
-    max_by_group,
-    order_by,
-    unique,
-)
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.base.words import count, shorten
 from tracekit.checks.rules.pieces import are_followed, read_keys
 from tracekit.checks.rules.work import NO_EVENT, Wait, Work, chronology_of
@@ -108,7 +99,8 @@ def _find_hanging(execution: Execution) -> Work:
     [request] = read_keys(trace, "op", calls.row)
     queue = factorize(combine_codes(calls.process, request))[1]
     rank = order.rank[calls.row]
-    latest = max_by_group(queue, rank, len(calls), -1)
+    latest = np.full(len(calls), -1)
+    np.maximum.at(latest, queue, rank)
     hangs = (calls.completion < 0) & (rank == latest[queue])
     stops = np.flatnonzero(trace.is_kind(Kind.CRASH, Kind.RESTART))
     hangs[hangs] = ~are_followed(execution, calls.row[hangs], stops)

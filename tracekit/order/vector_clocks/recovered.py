@@ -30,16 +30,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import (
-    Int32,
-    Int64,
-    factorize,
-    isin,
-    mask_of,
-    max_by_group,
-    order_by,
-    unique,
-)
+from tracekit.base.arrays import Int32, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import worded
 from tracekit.base.words import count
@@ -239,7 +230,8 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     # recorded events. If A's events have the components 1, 4 and 6, a component of 5 becomes 2.
     # The extra column is for the join's Lamport timestamp.
     vectors = np.zeros((join_count, processes + 1), np.int32)
-    in_chain = mask_of(chain, n)
+    in_chain = np.zeros(n, np.bool_)
+    in_chain[chain] = True
     known_counts = _surely_known(trace, program, chain, present & ~in_chain, own)
     loops.join_rows(
         chain, starts, known_from, offsets, values, known_counts, np.flatnonzero(is_join), vectors
@@ -247,7 +239,8 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     joins = chain[is_join]
     vectors[np.arange(join_count), trace.process[joins]] = program.index[joins] + 1
 
-    joined = mask_of(joins, n)
+    joined = np.zeros(n, np.bool_)
+    joined[joins] = True
     join_starts, _, last_join = program.last_of(trace.process, joined)
     sources, source_starts = _edges(trace, program, joins, last_join, vectors)
 
@@ -320,7 +313,8 @@ def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int6
 
     There is no limit for a process that has no vector, or whose end may be missing.
     """
-    limit = max_by_group(trace.process[present], own[present], len(trace.processes), -1)
+    limit = np.full(len(trace.processes), -1, np.int64)
+    np.maximum.at(limit, trace.process[present], own[present])
     for code, name in enumerate(trace.processes):
         if (
             limit[code] < 0

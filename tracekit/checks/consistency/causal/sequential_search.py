@@ -5,15 +5,7 @@ from itertools import count
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import (
-    Int32,
-    concat,
-    factorize,
-    inverse_permutation,
-    isin,
-    mask_of,
-    order_by,
-)
+from tracekit.base.arrays import Int32, concat, factorize, inverse_permutation, isin, order_by
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.consistency.causal.order import Chains
@@ -139,7 +131,8 @@ class Search:
         kind = self.steps[:, interleaving.KIND]
         key = self.steps[:, interleaving.KEY]
         undetermined = isin(kind, (interleaving.EITHER, interleaving.BLANK))
-        self.is_open_key = mask_of(key[undetermined], keys)
+        self.is_open_key = np.zeros(keys, np.bool_)
+        self.is_open_key[key[undetermined]] = True
         self.open_keys = np.flatnonzero(self.is_open_key).astype(np.int32)
         source = self.steps[:, interleaving.SOURCE]
         awaited = np.where(source >= 0, source, n + key)[kind == interleaving.READ]

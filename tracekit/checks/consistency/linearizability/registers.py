@@ -35,16 +35,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import (
-    Bool,
-    Int64,
-    concat,
-    factorize,
-    isin,
-    min_by_group,
-    order_by,
-    unique,
-)
+from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.findings import Broken, Findings, keeps_orders
 from tracekit.checks.consistency.history import BEFORE, READS_FROM, Tie
@@ -557,7 +548,8 @@ def _after(subhistories: Subhistories, chosen: Bool, skew: int) -> Bool:
     )
     if subhistories.program is not None:
         client, turn = subhistories.program.T
-        first = min_by_group(client[done], turn[done], int(client.max()) + 2, NEVER)
+        first = np.full(int(client.max()) + 2, NEVER)
+        np.minimum.at(first, client[done], turn[done])
         later |= (client >= 0) & (turn > first[client])
     return later
 

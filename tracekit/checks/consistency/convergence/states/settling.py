@@ -13,15 +13,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import (
-    Bool,
-    Int64,
-    concat,
-    inverse_permutation,
-    max_by_group,
-    order_by,
-    unique,
-)
+from tracekit.base.arrays import Bool, Int64, concat, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.convergence.final_reads import SETTLE, find_writes
 from tracekit.checks.consistency.convergence.members import TOGETHER_NS, find_departures, find_gone
@@ -97,7 +89,8 @@ class Settling:
         changes[replicas.deliveries.at] = True
 
         # An update need not touch every key, so any later state accounts for it.
-        latest = max_by_group(replicas.process[at], at, len(replicas.names), -1)
+        latest = np.full(len(replicas.names), -1)
+        np.maximum.at(latest, replicas.process[at], at)
         has_changed = replicas.next_event(changes, latest[replicas.process[at]]) >= 0
         ends_early = replicas.among(replicas.gaps.early_ends)[replicas.process[at]]
         return has_changed | ends_early | (replicas.next_event(forgets, at) >= 0)
@@ -217,7 +210,8 @@ class Settling:
         moment = np.maximum(start, end) if ended else np.where(is_known[0], start, end)
 
         key_of, names = operations.keys
-        by_written_key = max_by_group(key_of[writes], moment, len(names), LONG_AGO)
+        by_written_key = np.full(len(names), LONG_AGO)
+        np.maximum.at(by_written_key, key_of[writes], moment)
         by_name = dict(zip(map(str, names), by_written_key.tolist(), strict=True))
         for key, example in enumerate(self.last.first("key").at.tolist()):
             name = replicas.key_name(example)
@@ -227,4 +221,6 @@ class Settling:
 
     def _by_key(self, key: Int64, values: Int64) -> Int64:
         """Shape (keys,): the largest value for each key."""
-        return max_by_group(key, values, self.key_count, LONG_AGO)
+        largest = np.full(self.key_count, LONG_AGO)
+        np.maximum.at(largest, key, values)
+        return largest
