@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import concat, unique
+from tracekit.base.arrays import concat, max_by_group, min_by_group, unique
 from tracekit.base.statements import Assumed, Key, Statement, has_key, without_key, worded
 from tracekit.errors import TracekitError
 from tracekit.trace.building.vectors import VECTORS, reorder
@@ -25,8 +25,10 @@ from tracekit.trace.provenance.guesses import SETTLED, joint_guesses
 from tracekit.trace.provenance.marks import SEVERAL_TESTS, TEST
 from tracekit.trace.run import DECLARED, Run
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.trace import SetAsides, Trace, process_order
+from tracekit.trace.trace import SetAsides, Trace, process_order, without_columns
 from tracekit.trace.values.long_integers import keep_digits
+lazy from tracekit.trace.building.components import share_names
+lazy from tracekit.trace.building.interleaving import number_by_time
 lazy from tracekit.trace.origins.time_sources import joint_sources
 
 NO_ORDER_ACROSS_LOGS = worded(
@@ -88,11 +90,8 @@ def without_line_order(trace: Trace) -> Trace:
 
 
 def _without_index(trace: Trace, *notes: str) -> Trace:
-    return replace(
-        trace,
-        columns={name: column for name, column in trace.columns.items() if name != "index"},
-        inferred=(*without_key(trace.inferred, Key.LINE_ORDER), *notes),
-    )
+    inferred = (*without_key(trace.inferred, Key.LINE_ORDER), *notes)
+    return replace(without_columns(trace, ["index"]), inferred=inferred)
 
 
 def join(traces: Sequence[Trace]) -> Trace:
@@ -149,8 +148,6 @@ def _join(traces: Sequence[Trace], *, is_asked: bool, by_time: bool = False) -> 
     _require_continuation(traces, set(shared))
     run = _concatenate_logs(_with_one_system(traces) if is_asked else traces, guesses)
     if shared:
-        from tracekit.trace.building.interleaving import number_by_time
-
         return number_by_time(run, traces, shared, may_overlap=by_time)
     return run
 
@@ -171,8 +168,6 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
     traces = disambiguate_sources(_without_own_index(traces))
     traces = keep_digits(traces)
     if any(has_key(trace.inferred, Key.COMPONENTS) for trace in traces):
-        from tracekit.trace.building.components import share_names
-
         traces = share_names(traces)
     with_events = dict.fromkeys(name for trace in traces for name in first_seqs(trace))
     every_process = [name for trace in traces for name in trace.processes]
@@ -302,8 +297,7 @@ def in_folder(trace: Trace) -> Trace:
 
 def first_seqs(trace: Trace) -> dict[str, int]:
     """Returns the smallest seq of each process that has events, in the order of the processes."""
-    first = np.full(len(trace.processes), np.iinfo(np.int64).max, np.int64)
-    np.minimum.at(first, trace.process, trace.seq)
+    first = min_by_group(trace.process, trace.seq, len(trace.processes), np.iinfo(np.int64).max)
     present = np.bincount(trace.process, minlength=len(trace.processes)) > 0
     return {name: int(first[code]) for code, name in enumerate(trace.processes) if present[code]}
 
@@ -337,8 +331,7 @@ def _require_continuation(traces: Sequence[Trace], exempt: set[str]) -> None:
     """
     spans: dict[str, list[tuple[int, int, Trace]]] = {}
     for trace in traces:
-        last = np.full(len(trace.processes), -1, np.int64)
-        np.maximum.at(last, trace.process, trace.seq)
+        last = max_by_group(trace.process, trace.seq, len(trace.processes), -1)
         for name, first in first_seqs(trace).items():
             spans.setdefault(name, []).append((first, int(last[trace.process_code(name)]), trace))
     for name, parts in spans.items():

@@ -4,13 +4,22 @@ import importlib
 import itertools
 import json
 import os
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import (
+    Callable,
+    Collection,
+    Container,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+    Set,
+)
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from fnmatch import fnmatchcase
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
@@ -36,10 +45,7 @@ from tracekit.trace.provenance.guesses import (
 from tracekit.trace.provenance.skip_codes import UNLISTED_VALUE, count_by_code, skip_code
 from tracekit.trace.run import DECLARED, SUBJECTS, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
-
-if TYPE_CHECKING:
-    from tracekit.base.event_names import EventNames
-
+lazy from tracekit.base.event_names import EventNames
 
 UNDECLARED = Statement(
     Assumed.READER,
@@ -605,8 +611,6 @@ class Trace:
 
     @cached_property
     def _event_names(self) -> EventNames:
-        from tracekit.base.event_names import EventNames
-
         return EventNames(self.processes, self.process, self.run_seq)
 
     def _no_such_event(self, event: str) -> TracekitError:
@@ -893,3 +897,9 @@ def has_times(columns: Collection[str]) -> bool:
 def rests_on_row_order(trace: Trace) -> bool:
     """Whether only the order of the rows tells which call came first."""
     return not has_times(trace.columns) and bool(trace.is_kind(Kind.INVOKE).any())
+
+
+def without_columns(trace: Trace, names: Container[str]) -> Trace:
+    """Returns the trace without some columns."""
+    columns = {name: column for name, column in trace.columns.items() if name not in names}
+    return replace(trace, columns=columns)

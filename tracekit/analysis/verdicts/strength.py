@@ -8,13 +8,14 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, isin
+from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
 from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome, client_rows
 from tracekit.order.faults.fault_periods import fault_periods
 from tracekit.registry import check_names
 from tracekit.results import CheckResult, Verdict
+lazy from tracekit.history.models.choice import unknown_functions
 
 PROTOCOLS = frozenset({
     "atomic-commit", "broadcast", "consensus", "dht", "generals", "lock", "partition", "paxos", "pbft", "raft", "smr",
@@ -105,8 +106,6 @@ def _count_during_faults(
 def _count_unchecked(
     execution: Execution, operations: Operations, results: Sequence[CheckResult]
 ) -> int:
-    from tracekit.history.models.choice import unknown_functions
-
     # A model or a rule of the user's own may know any call.
     has_monitor = any(_family(result.check) == "monitor" for result in results)
     f = operations.f
@@ -115,7 +114,7 @@ def _count_unchecked(
     unknown = unknown_functions(operations) - {"txn"}
     if not unknown:
         return 0
-    is_unknown = f.filled & isin(f.array, [f.code(name) for name in unknown])
+    is_unknown = f.among(unknown)
     steps = execution.trace.lists("txn")
     if steps is not None:  # A transaction is checked whatever its name is.
         last_row = np.maximum(operations.invoke, operations.completion)

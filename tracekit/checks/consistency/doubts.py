@@ -14,11 +14,10 @@ what is missing come from `tracekit.checks.rules.gaps`.
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, difference, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, difference, isin, max_by_group, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import listed
@@ -34,9 +33,7 @@ from tracekit.trace.join import first_seqs
 from tracekit.trace.provenance.accounts import list_lost
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import SkipKind, Trace, has_several_logs
-
-if TYPE_CHECKING:
-    from tracekit.checks.rules.check import CheckFunction
+lazy from tracekit.checks.rules.check import CheckFunction
 
 HARMLESS_FIELDS = frozenset({"lamport", "vclock", "message", "peer", "name", "source", "line"})
 """Fields that no history uses. The same goes for the fields of a domain, whose names contain a
@@ -155,9 +152,7 @@ def _event_times(execution: Execution) -> Int64:
 
 def _last_times(trace: Trace, time: Int64) -> Int64:
     """Shape (processes,): the time of each process's last event."""
-    last = np.full(len(trace.processes), ALWAYS)
-    np.maximum.at(last, trace.process, time)
-    return last
+    return max_by_group(trace.process, time, len(trace.processes), ALWAYS)
 
 
 def _skipped_rows_are_halves(execution: Execution) -> bool:

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, concat, isin, unique
+from tracekit.base.arrays import Int64, concat, isin, max_by_group, unique
 from tracekit.base.locations import parse_error_place
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.ordering import doubt_chunk
@@ -26,6 +26,7 @@ from tracekit.trace.join import has_line_order
 from tracekit.trace.provenance.guesses import ANY_FIELD, Guess
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import SetAsides, Trace
+lazy from tracekit.history.numerals import settle_numerals
 
 MAX_EXAMPLE = 1 << 14
 """A longer line is repeated only if it has to be."""
@@ -152,8 +153,6 @@ class Stream:
         ]
         if {"value", "txn"}.isdisjoint(changed):
             return changed
-        from tracekit.history.numerals import settle_numerals
-
         # A checkpoint that tracekit 0.1.0 saved has the digests of canonical numbers.
         again = digests(settle_numerals(reading.trace, are_numbers=True), earlier, reading.made_up)
         return [name for name in changed if self.digests.get(name) != again.get(name)]
@@ -240,8 +239,7 @@ def _are_interleaved(reading: Reading, scope: ChunkScope) -> bool:
         return False
 
     # Only the order within each process matters.
-    last_earlier_row = np.full(len(trace.processes), -1)
-    np.maximum.at(last_earlier_row, trace.process[earlier], earlier)
+    last_earlier_row = max_by_group(trace.process[earlier], earlier, len(trace.processes), -1)
     return bool((new < last_earlier_row[trace.process[new]]).any())
 
 

@@ -13,9 +13,10 @@ from tracekit.base.arrays import (
     Bool,
     Int64,
     concat_integers,
-    factorize,
     inverse_permutation,
+    max_by_group,
     order_by,
+    running_max_by_group,
 )
 from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
@@ -58,8 +59,7 @@ def merge(files: Sequence[FileLines], execution: Execution) -> Merged:
     anchors = []
     times = []
     for file in files:
-        own_event = np.full(len(file.numbers), -1)
-        np.maximum.at(own_event, file.line_of_row, position[file.rows])
+        own_event = max_by_group(file.line_of_row, position[file.rows], len(file.numbers), -1)
         times.append(_fill_times(clock.convert(file), own_event >= 0))
         anchors.append(_find_anchors(own_event, times[-1], clock))
 
@@ -157,10 +157,7 @@ def _fill_times(times: Int64, has_event: Bool) -> Int64:
     first = known[0]
     times[:first] = LATEST if has_event[first] else times[first]
 
-    distinct, ranks = factorize(times)
-    restarts = np.cumsum(has_event) * len(distinct)
-    filled: Int64 = distinct[np.maximum.accumulate(restarts + ranks) - restarts]
-    return filled
+    return running_max_by_group(np.cumsum(has_event), times)
 
 
 def _find_anchors(own_event: Int64, times: Int64, clock: _Clock) -> Int64:
