@@ -12,7 +12,7 @@ from tracekit.base.words import clean, shorten
 from tracekit.english.outcomes import Meaning
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.escape_codes import SEQUENCE
-from tracekit.inputs.read.language.template_parts import LIMITS, PART, is_too_long
+from tracekit.inputs.read.language.template_parts import MAX_PLACEHOLDERS, PART
 from tracekit.inputs.read.language.verbs import (
     DIRECTIVES,
     IGNORE,
@@ -28,6 +28,7 @@ from tracekit.vocabulary.verbs import Verb
 ARROW = "=>"
 EVERY_LINE = "*"
 COUNTER = "#"
+MAX_TEMPLATE = 1000
 OUTCOME_SETTINGS = {f"{meaning}_if": meaning for meaning in Meaning if not meaning.is_presumed}
 MANUAL = "tracekit explain lines"
 _QUOTED = re.compile("\"[^\"]*\"|'[^']*'")
@@ -250,9 +251,10 @@ def _parse_settings(words: list[str], at: str) -> dict[str, str]:
 
 
 def _validate(line: Line) -> None:
-    if is_too_long(line.template):
+    if len(line.template) > MAX_TEMPLATE or line.template.count("{") > MAX_PLACEHOLDERS:
+        limits = f"at most {MAX_TEMPLATE:,} characters and {MAX_PLACEHOLDERS} placeholders"
         raise invalid_line(
-            "the template is too long", line.at, want=LIMITS, help="skip text with ..."
+            "the template is too long", line.at, want=limits, help="skip text with ..."
         )
     if re.search("[\ud800-\udfff]", str(line)):
         raise invalid_line(

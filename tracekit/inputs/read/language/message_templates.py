@@ -17,16 +17,15 @@ from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.escape_codes import SEQUENCE
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
-from tracekit.inputs.parse.regex.expressions import Expression, unusable
+from tracekit.inputs.parse.regex.expressions import MAX_LENGTH, Expression, unusable
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.patterns import Pattern
 from tracekit.inputs.read.language.template_parts import (
     BLANK,
     EDGE,
     ENCLOSED_VALUE,
-    LIMITS,
+    MAX_PLACEHOLDERS,
     MESSAGE_PART,
-    is_too_long,
     translate_part,
 )
 
@@ -105,8 +104,9 @@ def _compile(text: str) -> tuple[Expression, str]:
     slots = tuple(part["slot"] for part in parts if part["slot"])
     if len(set(slots)) < len(slots):
         raise unusable(text, "", "a different name for each placeholder")
-    if is_too_long(text):
-        raise unusable(text, "", LIMITS)
+    if len(text) > MAX_LENGTH or sum(part["slot"] is not None for part in parts) > MAX_PLACEHOLDERS:
+        limits = f"at most {MAX_LENGTH:,} characters and {MAX_PLACEHOLDERS} placeholders"
+        raise unusable(text, "", limits)
 
     forms = dict.fromkeys([*slots, ""], ENCLOSED_VALUE)
     pieces = [translate_part(parts, position, forms) for position in range(len(parts))]

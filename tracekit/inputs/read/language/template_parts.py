@@ -9,9 +9,7 @@ from collections.abc import Mapping
 from tracekit.english.outcomes import PHRASES, stands_for_outcome
 
 Part = re.Match[str]
-MAX_TEMPLATE = 1000
 MAX_PLACEHOLDERS = 30
-LIMITS = f"at most {MAX_TEMPLATE:,} characters and {MAX_PLACEHOLDERS} placeholders"
 _SLOT = r"\{(?P<slot>[A-Za-z_](?:[\w-]|\.\w)*|)(?P<many>,?\.\.\.)?\}"
 _FEED = r"(?:\s*\.\.\.)?[ \t]*(?:\\n|\n)\s*(?:\.\.\.\s*)?"
 _OTHERS = r"(?P<gap>(?:\s*\.\.\.)+\s*)|(?P<blank>\s+)|(?P<text>.)"
@@ -64,11 +62,6 @@ EDGE = r"(?:\b|[^\w\n])"
 GAP = rf"{EDGE}(?:|.*?{EDGE})"
 """Matches any text that neither begins nor ends inside a word."""
 _JSON_KEY = re.compile(r'(,\s*)?"[\w@.-]+"(\s*:\s*)')
-
-
-def is_too_long(template: str) -> bool:
-    """Whether a template exceeds the `LIMITS`."""
-    return len(template) > MAX_TEMPLATE or template.count("{") > MAX_PLACEHOLDERS
 
 
 def translate_part(parts: list[Part], position: int, forms: Mapping[str, str]) -> str:
