@@ -185,21 +185,25 @@ def running_argmax(values: NDArray[Any]) -> Int64:
     return np.maximum.accumulate(np.where(is_record, np.arange(len(values)), 0))
 
 
-def mask_of(positions: NDArray[Any], size: int) -> Bool:
+def mask_of(positions: NDArray[Any] | list[int], size: int) -> Bool:
     """Returns `size` flags, of which those at some positions are set."""
     mask = np.zeros(size, np.bool_)
     mask[positions] = True
     return mask
 
 
-def min_by_group(groups: NDArray[Any], values: ArrayLike, size: int, limit: float) -> NDArray[Any]:
+def min_by_group(
+    groups: NDArray[Any], values: NDArray[Any] | int, size: int, limit: float
+) -> NDArray[Any]:
     """Returns the least value of each of `size` groups, but at most `limit`, whose type it has."""
     least = np.full(size, limit)
     np.minimum.at(least, groups, values)
     return least
 
 
-def max_by_group(groups: NDArray[Any], values: ArrayLike, size: int, limit: float) -> NDArray[Any]:
+def max_by_group(
+    groups: NDArray[Any], values: NDArray[Any] | int, size: int, limit: float
+) -> NDArray[Any]:
     """Returns the largest value of each of `size` groups, but at least `limit`, whose type it has."""
     largest = np.full(size, limit)
     np.maximum.at(largest, groups, values)

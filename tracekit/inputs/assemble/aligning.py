@@ -125,7 +125,7 @@ def _in_one_date_order(logs: Sequence[Trace]) -> Sequence[Trace]:
     notes = []
     if len(read_days(dates, orders[0])) < len(dates):
         orders = []
-        own = ((Path(log.path or "a log").name, _fact(log, "orders") or ()) for log in logs)
+        own = ((Path(log.path or "a log").name, _fact(log, "orders") or []) for log in logs)
         names = {DATE_ORDERS[fits[0]]: name for name, fits in own if len(fits) == 1}
         evidence = listed([f"{name} has {order}" for order, name in names.items()])
         chosen = "the logs write their dates in different orders"
@@ -148,8 +148,8 @@ def _reorder_dates(log: Trace, orders: list[str], matters: bool, notes: list[Gue
         reread = as_read
         rereads = {own[0]: as_read} | rereads
     guess = guess_dates(guess.facts["dates"], rereads, guess.facts["advice"], matters)
-    log = reread()
-    return replace(log, inferred=(*log.inferred, guess, *notes))
+    in_order: Trace = reread()
+    return replace(in_order, inferred=(*in_order.inferred, guess, *notes))
 
 
 def _on_one_calendar(logs: Sequence[Trace]) -> list[Trace]:

@@ -330,7 +330,7 @@ def with_fresh_keys(trace: Trace, workload: str = "") -> Trace:
     assert operations.f is not None, "the calls were recorded"
     _, keys = np.unique(key.array[operations.row], return_inverse=True)
     reads = operations.f.array == operations.f.code("read")
-    first_change = min_by_group(keys[~reads], operations.start[~reads], keys.max() + 1, NEVER)
+    first_change = min_by_group(keys[~reads], operations.start[~reads], int(keys.max()) + 1, NEVER)
     early = operations.completion[
         reads & (operations.outcome == Outcome.OK) & (operations.end < first_change[keys])
     ]
