@@ -1,4 +1,4 @@
-"""Every way of reading a table finds the same header, delimiter and names."""
+"""Every way of reading a table finds the same header, names and values."""
 
 import csv
 import io
@@ -116,3 +116,17 @@ def test_a_table_without_metadata_still_has_a_clock_for_each_source(container):
     path = container(records, "a")
     assert tracekit.analyze(path).exit_code == 3
     assert tracekit.analyze(path, skew=0).exit_code == 1
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize(
+    ("elements", "printed"),
+    [("12", "[{} {}]"), ("ab", "['{}', '{}']"), ("ab", "['{}' '{}']"), ("ab", "[{}, {}]")],
+)
+def test_a_list_that_was_read_may_be_printed_by_any_tool(elements, printed):
+    lines = ["* => process=a value={v} time_s={t} took=0", "op=get => read"]
+    lines.append("op=push => call f=append; ok")
+    for result, code in ((elements, 0), (elements[::-1], 1)):
+        rows = f'push,{elements[0]},1\npush,{elements[1]},2\nget,"{printed.format(*result)}",3\n'
+        save({"a.csv": f"op,v,t\n{rows}"})
+        assert tracekit.analyze("a.csv", lines=lines).exit_code == code
