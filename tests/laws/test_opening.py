@@ -130,3 +130,27 @@ def test_a_list_that_was_read_may_be_printed_by_any_tool(elements, printed):
         rows = f'push,{elements[0]},1\npush,{elements[1]},2\nget,"{printed.format(*result)}",3\n'
         save({"a.csv": f"op,v,t\n{rows}"})
         assert tracekit.analyze("a.csv", lines=lines).exit_code == code
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize(("delimiter", "mark"), [";.", ",,", ";\xa0"])
+@pytest.mark.parametrize("way", ["own", "mapped", "described"])
+def test_a_counter_may_have_thousands_separators(way, delimiter, mark):
+    names, options = WAYS[way]
+    for total, code in ((f"1{mark}000", 0), (f"2{mark}000", 1)):
+        calls = enumerate([("add", 500), ("add", 500), ("read", total)])
+        rows = [
+            ["a", kind, f, "x", 2 * k + is_ok, value if is_ok or f == "add" else ""]
+            for k, (f, value) in calls
+            for is_ok, kind in enumerate(("invoke", "ok"))
+        ]
+        pd.DataFrame(rows, columns=names).to_csv("a.csv", sep=delimiter, index=False)
+        save({"mapping.toml": MAPPING, "lines.toml": LINES})
+        assert run(" ".join(["analyze a.csv --model counter", *options]))[0] == code
+
+
+def test_members_between_commas_are_not_a_number():
+    rows = 'add,100,1\nadd,200,2\nget,"100,200",3\n'
+    save({"a.csv": f"op,v,t\n{rows}"})
+    lines = ["* => process=a value={v} time_s={t} took=0", "op=add => add", "op=get => read"]
+    assert '"100,200"' in tracekit.read_trace("a.csv", lines=lines).get("value").texts.to_pylist()

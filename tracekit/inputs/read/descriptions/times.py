@@ -6,7 +6,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, unique
-from tracekit.inputs.parse.numbers import EITHER_MARK, may_have_separators, notation_of
+from tracekit.inputs.parse.numbers import may_have_separators, notation_of
 from tracekit.inputs.parse.times.columns import SAMPLE, Times, parse_times
 from tracekit.inputs.parse.times.dates import as_typed
 from tracekit.inputs.parse.times.finding import (
@@ -45,7 +45,7 @@ class TimeParser:
     def __init__(self, log: DescribedLog, batches: Sequence[Batch], mapping: MappingFile) -> None:
         self.mapping = mapping
         self.dates = set(log.scope.memory.get("dates", ()))
-        usual = EITHER_MARK if log.records and log.records.delimiter == ";" else None
+        usual = log.records.table.notation if log.records else None
         numbers = []
         for batch in batches:
             for field in filter(TIME_FIELD.fullmatch, batch.fields):
