@@ -115,7 +115,7 @@ def list_holds(truth):
 @pytest.mark.parametrize("list_rows", [list_commits, list_holds])
 @pytest.mark.parametrize("truth", [PASSED, VIOLATED])
 def test_commits_and_locks_keep_their_verdicts_too(list_rows, truth, tmp_path):
-    rows = [row | {"time_ms": 10 * number} for number, row in enumerate(list_rows(truth))]
+    rows = [row | {"time_ms": 100 * number} for number, row in enumerate(list_rows(truth))]
     chatty = with_messages(rows)
     tables = [rows, chatty, with_unrelated_columns(rows), respelled(with_clocks(chatty))]
     assert [exit_code(table, {}, tmp_path, 0) for table in tables] == [truth] * len(tables)

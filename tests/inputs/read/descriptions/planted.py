@@ -73,7 +73,7 @@ CASES = {
     ),
     "lock within a second": (
         "10:00:00 a enters / 10:00:01 a leaves / 10:00:01 b enters / 10:00:02 b leaves",
-        LOCK,
+        (LOCK[0], f"{LOCK[1]} logged=first"),
         ("a leaves / 10:00:01 b enters", "b enters / 10:00:01 a leaves"),
     ),
     "lock server": (

@@ -247,7 +247,9 @@ def print_store(draw, *, has_bug):
             state[key] = value
             wordings = {"put": f"put {key} {value}", "bump": f"bumps {key}"}
             lines.append(f"{client} {wordings.get(action, f'timed out writing {value} to {key}')}")
-    return ["ann put z 1", "ann put z 2", *lines, f"bob get z {1 if has_bug else 2}"]
+    # The clients take turns at first, or their lines might look like buffered blocks.
+    opening = ["ann put z 0", "bob put z 3", "ann put z 1", "bob get z 1", "ann put z 2"]
+    return [*opening, *lines, f"bob get z {1 if has_bug else 2}"]
 
 
 @pytest.mark.sweep(quick=2, slow=20)
