@@ -18,7 +18,9 @@ from tracekit.inputs.read.drafts.layout import PROCESS
 from tracekit.inputs.read.language.template_parts import DURATION, GROUPED, QUOTED, WORD
 
 MAX_TOKENS = 120
-_JOINED_NUMBER = rf"(?:[-$€£]?{GROUPED}|(?<![\[({{<,])-?\d+(?:\.\d{{3}})*,\d+)(?!\w|[,.:=/-]\d)"
+_NOT_IN_PAIR = r"(?<![\[({<,])(?<!(?i:lamport)[= ])(?<!(?i:clock)[= ])"
+"""A logical time may have its process's number after a comma."""
+_JOINED_NUMBER = rf"(?:[-$€£]?{GROUPED}|{_NOT_IN_PAIR}-?\d+(?:\.\d{{3}})*,\d+)(?!\w|[,.:=/-]\d)"
 """Matches ``1,250`` and ``9,5``, but not the items of a list or a pair."""
 _TOKEN = re.compile(
     rf"(?P<value>{DURATION}|{_JOINED_NUMBER}|\d+(?=\.\.\d)|{CLOCK}"
