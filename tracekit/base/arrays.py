@@ -193,7 +193,7 @@ def mask_of(positions: NDArray[Any] | list[int], size: int) -> Bool:
 
 
 def min_by_group(
-    groups: NDArray[Any], values: NDArray[Any] | int, size: int, limit: float
+    groups: NDArray[Any], values: NDArray[Any] | int, size: int, limit: float | np.number[Any]
 ) -> NDArray[Any]:
     """Returns the least value of each of `size` groups, but at most `limit`, whose type it has."""
     least = np.full(size, limit)
@@ -202,7 +202,7 @@ def min_by_group(
 
 
 def max_by_group(
-    groups: NDArray[Any], values: NDArray[Any] | int, size: int, limit: float
+    groups: NDArray[Any], values: NDArray[Any] | int, size: int, limit: float | np.number[Any]
 ) -> NDArray[Any]:
     """Returns the largest value of each of `size` groups, but at least `limit`, whose type it has."""
     largest = np.full(size, limit)

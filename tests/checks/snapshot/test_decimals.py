@@ -165,7 +165,7 @@ def test_integers_and_decimals_give_the_same_first_finding_whole_and_in_parts(sa
 @pytest.mark.parametrize(
     ("amounts", "setting"), [("94,75 105,25 200", "."), ("1,100 900 2000", "")]
 )
-def test_an_amount_that_a_comma_cuts_short_accuses_nobody(amounts, setting):
+def test_an_amount_with_a_comma_is_read_whole(amounts, setting):
     a, b, total = amounts.split()
     log = f"A saves {a} / B saves {b} / A notes 0 from B"
     lines = (
@@ -173,7 +173,6 @@ def test_an_amount_that_a_comma_cuts_short_accuses_nobody(amounts, setting):
         f"{{process}} saves {{value}} => record? total={total}",
         "{process} notes {value} from {peer} => in-flight",
     )
-    code, output = analyze(log, *lines[1:])
-    assert code == UNKNOWN
-    assert "put a template with {a},{b} first" in output
+    assert analyze(log, *lines[1:])[0] == HOLDS
+    assert analyze(log.replace("notes 0", "notes 1"), *lines[1:])[0] == VIOLATED
     assert analyze(log, *lines)[0] == HOLDS

@@ -173,7 +173,7 @@ def _why_vacuous(history: History, calls: Mapping[int, Calls]) -> Statement | No
     for own in calls.values():
         if own.model != "set" or is_ok[own.operation[isin(own.name, INSERTIONS)]].any():
             return why_no_real_time(history.operations)
-        results += np.count_nonzero(own.code[own.name == "read"] != ABSENT)
+        results += int(np.count_nonzero(own.code[own.name == "read"] != ABSENT))
     return None if results > 1 else why_no_response(history.operations, NONE_ACKNOWLEDGED)
 
 

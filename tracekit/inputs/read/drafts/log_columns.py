@@ -594,7 +594,7 @@ def inline(value: Any) -> str:
         )
     if isinstance(value, list):
         return f"[{', '.join(map(inline, value))}]"
-    return tomlkit.item(value).as_string()
+    return str(tomlkit.item(value).as_string())
 
 
 def as_key(text: str) -> str:

@@ -1,7 +1,6 @@
-"""Doubts the templates that end in a value which the line goes on with.
+"""Doubts the templates that end in a value which may begin a list.
 
-saves {value}              saves 94,75               has read 94
-keys: {position}           keys: 3, 99               has read only the first of a list
+keys: {position}      keys: 3, 99      has read only the first of a list
 """
 
 import re
@@ -11,8 +10,7 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.read.descriptions.matching.lines import Matches
 from tracekit.inputs.read.language.description import Description
 from tracekit.trace.columns import matching
-from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
-from tracekit.trace.values.fixed_point import AMOUNTS
+from tracekit.trace.provenance.guesses import Alternative, Guess
 
 _LAST_VALUE = re.compile(r"(?:\}(?P<joint>[=:>-]+ ?)|[^,])\{(?P<name>\w+)\}$")
 """Matches a template's last placeholder, unless commas separate the fields of its lines."""
@@ -29,11 +27,9 @@ def doubt_endings(description: Description, matches: Sequence[Matches]) -> Itera
         name = last["name"]
         for clause in line.clauses:
             columns = description.columns_fed_by(line, clause, name).values()
-            if clause.list_column in columns:
-                if matching(some.behind, _more_items(last["joint"])).any():
-                    yield _doubt_list(name)
-            elif set(columns) & set(AMOUNTS) and matching(some.behind, r"^,\d").any():
-                yield _doubt_comma(name)
+            may_be_list = clause.list_column in columns
+            if may_be_list and matching(some.behind, _more_items(last["joint"])).any():
+                yield _doubt_list(name)
 
 
 def _more_items(joint: str | None) -> str:
@@ -49,14 +45,3 @@ def _doubt_list(name: str) -> Guess:
     other = Alternative("it begins a list", "more values follow it", advice)
     declare = f"write {{{name}}}{{...}}"
     return Guess(Assumed.READER, f"{{{name}}} is a single value", "assumed", declare, [other])
-
-
-def _doubt_comma(name: str) -> Guess:
-    advice = (
-        "put a template with {a},{b} first, and set value={a}.{b} for decimals or value={a}{b} "
-        "for thousands"
-    )
-    evidence = "digits follow the comma"
-    other = Alternative("it goes on", evidence, advice, reverses=(VIOLATION,), fields=AMOUNTS)
-    declare = f"write {{{name}}}{{...}}"
-    return Guess(Assumed.READER, "an amount ends at a comma", "assumed", declare, [other])
