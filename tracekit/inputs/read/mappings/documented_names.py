@@ -84,6 +84,7 @@ LABELS = {
 NIL = {"nil", "null", "NULL", "None"}
 
 _LABELLED = {letters_of(name) for name in LABELLED}
+_LABEL_TARGETS = {target for targets in LABELLED.values() for target in targets.split()}
 _READINGS = {letters_of(label): readings.split() for label, readings in LABELS.items()}
 _TARGETS = {letters_of(name): targets.split() for name, targets in COLUMNS.items()}
 _TARGETS |= {name + unit: [target] for name, target in TIMES.items() for unit in UNITS}
@@ -145,7 +146,9 @@ def _has_listed_labels(draft: MappingFile, table: LogTable, name: str) -> bool:
         columns = [(MEANING, row.column(MEANING))]
         for sources in filter(None, (*draft.events, draft.operation)):
             if row.matching(sources[0].only).all():
-                columns += ColumnReader(row, Rejects("")).columns(sources).items()
+                # The row shares its columns' values, and converting all clocks would take long.
+                of_labels = [source for source in sources if source.target in _LABEL_TARGETS]
+                columns += ColumnReader(row, Rejects("")).columns(of_labels).items()
         readings = {f"{target}={values.texts()[0].as_py()}" for target, values in columns}
         if readings.isdisjoint(_READINGS[letters_of(label)]):
             return False
