@@ -137,8 +137,13 @@ def test_a_list_that_was_read_may_be_printed_by_any_tool(elements, printed):
 @pytest.mark.parametrize("way", ["own", "mapped", "described"])
 def test_a_counter_may_have_thousands_separators(way, delimiter, mark):
     names, options = WAYS[way]
-    for total, code in ((f"1{mark}000", 0), (f"2{mark}000", 1)):
-        calls = enumerate([("add", 500), ("add", 500), ("read", total)])
+    codes = {(750, f"1{mark}250"): 0, (750, f"2{mark}250"): 1}
+    if mark == ".":  # These may be decimals, and each run is correct in one reading.
+        codes |= {(500, "1.000"): 3, (100, "600.000"): 3}
+    else:
+        codes |= {(500, f"1{mark}000"): 0, (500, f"2{mark}000"): 1}
+    for (added, total), code in codes.items():
+        calls = enumerate([("add", 500), ("add", added), ("read", total)])
         rows = [
             ["a", kind, f, "x", 2 * k + is_ok, value if is_ok or f == "add" else ""]
             for k, (f, value) in calls

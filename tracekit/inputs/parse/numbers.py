@@ -129,12 +129,16 @@ def plain_amounts(texts: pa.Array, usual: Notation | None) -> pa.Array:
     """Removes the thousands separators from a counter's values, if all are then integers.
 
     Beside ``100`` and ``200``, ``100,200`` may be the members of a set, so nothing changes then.
+    If every such number is like ``200.000``, they may be decimals. They then become strings, on
+    which no counter gives a verdict.
     """
     plain = without_separators(texts, usual)
     if plain is texts or not matching(plain, r"^(?:-?\d+|null)$").all():
         return texts
     written = set(texts.to_pylist())
     changed = written.difference(plain.to_pylist())
+    if changed and all(re.fullmatch(r"-?\d+\.000", text) for text in changed):
+        return pc.replace_substring_regex(texts, r"^(.*\.000)$", r'"\1"')
     may_be_lists = any(written.issuperset(re.split(r"\D", text)) for text in changed)
     return texts if may_be_lists else plain
 
