@@ -34,6 +34,7 @@ from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
+from tracekit.trace.provenance.marks import OF_CLOCKS, OF_INPUT, UNSURE
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 from tracekit.trace.values.whole_numbers import restore_spelling
@@ -84,13 +85,19 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     if steps is not None and isinstance(steps.items, Column):
         steps = None
 
+    # Other checkers ignore this key, but it keeps tracekit from trusting the history too far.
+    doubt = _name_doubt(trace, operations)
+    ending = f", :{UNSURE} :{doubt}}}" if doubt else "}"
+
     def write_history(file: BinaryIO) -> None:
         for start, end in batches(len(order)):
             index = np.arange(start, end)
             operation = order[start:end] // 2
             is_completion = order[start:end] % 2 == 1
             members = _members(trace, steps, operations, operation, is_completion)
-            lines = concatenate("{:index ", index, ", :process ", process[operation], members)
+            lines = concatenate(
+                "{:index ", index, ", :process ", process[operation], members, ending
+            )
             write_lines(file, lines)
 
     write_whole(path, write_history, kinds.JEPSEN)
@@ -156,9 +163,8 @@ def _members(
         pc.coalesce(concatenate("[", as_json(key), " ", value, "]"), value),
         concatenate(", :time ", cells(trace, "time_ns", timed)).fill_null(""),
         concatenate(", :error ", as_json(error)).fill_null(""),
-        concatenate(
-            ", :client ", as_json(pa.array(trace.processes).take(operations.process[which])), "}"
-        ),
+        ", :client ",
+        as_json(pa.array(trace.processes).take(operations.process[which])),
     )
 
 
@@ -215,6 +221,26 @@ def _edn(value: Any) -> str:
     return "nil" if value is None else exact_json.dumps(value)
 
 
+def _lacks_input(trace: Trace, operations: Operations) -> bool:
+    skipped = trace.set_aside
+    return bool(
+        operations.doubtful.any()
+        or skipped.describe_relevant(lambda field: True)
+        or skipped.losses.count
+    )
+
+
+def _has_skew(trace: Trace, operations: Operations) -> bool:
+    clients = unique(operations.process)
+    return operations.real_time.skew_ns != 0 or count_sources(trace, clients) > 1
+
+
+def _name_doubt(trace: Trace, operations: Operations) -> str:
+    if _lacks_input(trace, operations) or trace.run.unsure or trace.run.unread:
+        return OF_INPUT
+    return OF_CLOCKS if _has_skew(trace, operations) else ""
+
+
 def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str, ...]:
     rows = np.concatenate([operations.invoke, operations.completion])
     rows = rows[rows >= 0]
@@ -223,13 +249,9 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
         for name, column in trace.columns.items()
         if name not in WRITTEN and column.filled[rows].any()
     ]
-    lacks_lines = (
-        trace.set_aside.describe_relevant(lambda field: True) or trace.set_aside.losses.count
-    )
-    unsure = operations.doubtful.any() or lacks_lines
     early = int((operations.invoke < 0).sum())
-    clients = unique(trace.process[rows])
-    has_skew = operations.real_time.skew_ns != 0 or count_sources(trace, clients) > 1
+    unsure = _lacks_input(trace, operations)
+    has_skew = _has_skew(trace, operations)
     risk = "a checker may report violations that never happened"
     notes = {
         f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows)

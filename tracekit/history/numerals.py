@@ -121,7 +121,7 @@ class Spellings:
         self.is_whole_run = is_whole_run
         self.texts: pa.Array = uses.value.texts
 
-        rows = np.flatnonzero(uses.value.filled & ~_is_arithmetic(uses))
+        rows = np.flatnonzero(uses.value.filled & ~is_arithmetic(uses))
         by_row = _find_rivals(self.texts).take(uses.value.array[rows])
         rivals = by_row.flatten()
         self.row = rows[numbers_of(pc.list_parent_indices(by_row))]
@@ -202,7 +202,8 @@ class Spellings:
         return Column(codes, column.mask, texts)
 
 
-def _is_arithmetic(uses: Uses) -> Bool:
+def is_arithmetic(uses: Uses) -> Bool:
+    """Returns the uses on keys whose values are added up or ranked."""
     has_sets = matching(uses.value.texts, r"^\s*\[").any() or uses.of_calls("contains|set").any()
     computes = uses.of_calls(ARITHMETIC if has_sets else f"add|{ARITHMETIC}")
     return isin(uses.key, uses.key[computes])

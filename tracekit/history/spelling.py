@@ -11,9 +11,11 @@ from tracekit.base.arrow_functions import dictionary_encode, from_strings
 from tracekit.history.canonical import has_unusual_numbers
 from tracekit.history.models import MODELS, Model
 from tracekit.history.models.jepsen import workload_named
-from tracekit.trace.columns import ListColumn, matching, numbers_of
+from tracekit.trace.columns import Column, ListColumn, matching, numbers_of
 from tracekit.trace.trace import VALUE_SPELLING, Trace
+from tracekit.trace.values.whole_numbers import BARE_LIST, GROUPED
 lazy from tracekit.history.numerals import settle_numerals
+lazy from tracekit.history.printed import settle_printed
 
 NUMERIC_MODELS = ("bank", "counter", "monotonic", "priority-queue")
 
@@ -29,6 +31,10 @@ def settle_values(trace: Trace, model: str | Model | None) -> Trace:
 
     A model of the user's own always gets numbers.
     """
+    if "value" in trace and any(
+        _may_be_printed(trace.get(name)) for name in ("value", VALUE_SPELLING)
+    ):
+        trace = settle_printed(trace)
     steps = trace.columns.get("txn")
     members = steps.items if isinstance(steps, ListColumn) and isinstance(steps.items, dict) else {}
     if VALUE_SPELLING not in trace and not any(
@@ -38,6 +44,12 @@ def settle_values(trace: Trace, model: str | Model | None) -> Trace:
     return settle_numerals(
         trace, are_numbers=_is_users_own(model) or str(model).startswith(NUMERIC_MODELS)
     )
+
+
+def _may_be_printed(value: Column | None) -> bool:
+    if value is None or value.texts is None:
+        return False
+    return bool(matching(value.texts, f"{GROUPED}|{BARE_LIST}").any())
 
 
 def _has_capitals(texts: pa.Array) -> bool:

@@ -69,7 +69,6 @@ COUNTING = {
     **dict.fromkeys(("increment", "inc", "incr", "incrby"), "increment"),
     **dict.fromkeys(("decrement", "dec", "decr", "decrby"), "decrement"),
 }
-COUNTER_UPDATES = frozenset({"add", *COUNTING})
 """The names of the calls that change a number."""
 
 _UPDATES = frozenset({"add", "increment", "decrement"})

@@ -1,8 +1,7 @@
 """Parses numbers that count or measure something, however a program or a spreadsheet wrote them.
 
 ``1250``, ``"1250"``, ``1250.0``, ``1.25E+03``, ``1,250`` and ``1 250`` are all the same number.
-Of recorded values, only those of counters are parsed here. The spelling of the others matters
-(`tracekit.base.exact_json`).
+Recorded values are not parsed here, because their spelling matters (`tracekit.base.exact_json`).
 """
 
 import math
@@ -123,24 +122,6 @@ def without_separators(texts: pa.Array, usual: Notation | None = None) -> pa.Arr
     if not may_have_separators(texts, usual):
         return texts
     return in_plain_notation(texts, notation_of(texts, usual) or DECIMAL_POINT)
-
-
-def plain_amounts(texts: pa.Array, usual: Notation | None) -> pa.Array:
-    """Removes the thousands separators from a counter's values, if all are then integers.
-
-    Beside ``100`` and ``200``, ``100,200`` may be the members of a set, so nothing changes then.
-    If every such number is like ``200.000``, they may be decimals. They then become strings, on
-    which no counter gives a verdict.
-    """
-    plain = without_separators(texts, usual)
-    if plain is texts or not matching(plain, r"^(?:-?\d+|null)$").all():
-        return texts
-    written = set(texts.to_pylist())
-    changed = written.difference(plain.to_pylist())
-    if changed and all(re.fullmatch(r"-?\d+\.000", text) for text in changed):
-        return pc.replace_substring_regex(texts, r"^(.*\.000)$", r'"\1"')
-    may_be_lists = any(written.issuperset(re.split(r"\D", text)) for text in changed)
-    return texts if may_be_lists else plain
 
 
 def _grouped(notation: Notation) -> str:

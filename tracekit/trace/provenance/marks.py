@@ -29,6 +29,11 @@ STAMP = "tracekit.written_by"
 TEST = "tracekit.test"
 UNLINKED = "tracekit.unlinked"
 
+UNSURE = "tracekit-unsure"
+"""The key of an exported Jepsen operation that names what the history had to leave out."""
+OF_CLOCKS = "clocks"
+OF_INPUT = "input"
+
 
 class TimeIs(StrEnum):
     """What the only time of a one-line call means. An unmarked one is read as the call's end."""

@@ -3,7 +3,6 @@
 import re
 from collections.abc import Callable, Collection
 from contextlib import suppress
-from functools import partial
 from typing import Any
 
 import numpy as np
@@ -15,7 +14,7 @@ from tracekit.base.exact_json import NUMBER
 from tracekit.base.threads import parallel_map
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.values import Values, parse
-from tracekit.trace.building.printed import ReadWord, as_scalar, as_scalar_or_string, parse_printed
+from tracekit.trace.building.printed import parse_printed
 from tracekit.trace.columns import matching
 
 _SPACES = np.isin(np.arange(256), list(b"\t\n\f\r "))
@@ -96,12 +95,9 @@ def as_appended_values(cells: Values) -> Values:
         return Values.of(cells.codes, parsed)
     if cells.is_text:
         has_bracket = concat(matching(cells.distinct, r"\["), False)[cells.codes]
-        elements = cells.present & ~has_bracket & ~cells.among(("null",))
-        # Only beside plain elements is ``[a]`` surely a list, as DuckDB prints it, and no piece.
-        read = partial(_value_of, read_word=as_scalar_or_string if elements.any() else as_scalar)
-        lists = map(read, cells.only(has_bracket).without_unused().labels)
+        lists = map(_value_of, cells.only(has_bracket).without_unused().labels)
         if has_bracket.any() and all(isinstance(one, list) for one in lists):
-            return cells.only(~cells.among(("null",))).map(read)
+            return as_values(cells)
     return cells.only(~cells.among(("null",)))
 
 
@@ -148,7 +144,7 @@ def _parse_all(cells: Values, *, exact: bool) -> list[Any] | None:
         return None
 
 
-def _value_of(cell: Any, read_word: ReadWord = as_scalar) -> Any:
+def _value_of(cell: Any) -> Any:
     """Returns the value that a cell, or a list of cells, stands for."""
     if isinstance(cell, list):
         return list(map(_value_of, cell))
@@ -159,5 +155,5 @@ def _value_of(cell: Any, read_word: ReadWord = as_scalar) -> Any:
         return parse(cell, exact=True) if is_json else number_or_text(cell, exact=True)
     with suppress(ValueError):
         if cell.startswith("["):
-            return parse_printed(cell, read_word)
+            return parse_printed(cell)
     return cell

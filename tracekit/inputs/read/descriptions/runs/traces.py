@@ -105,9 +105,7 @@ def build_run(
         )
 
     guesses.mapping = replace(guesses.mapping, run=run, processes=())
-    table = LogTable(log.numbers, pa.nulls(len(log)), {})
-    table.notation = log.records.table.notation if log.records else None
-    reader = ColumnReader(table, Rejects(log.name), guesses)
+    reader = ColumnReader(LogTable(log.numbers, pa.nulls(len(log)), {}), Rejects(log.name), guesses)
     trace = build_trace(path, guesses, reader, replace(events, columns=columns))
     trace = _with_lists(replace(trace, columns={**trace.columns, **clocks}), entries)
     if description.names_files:  # A process may have no line that matches.

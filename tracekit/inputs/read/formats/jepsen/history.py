@@ -43,7 +43,8 @@ from tracekit.kernels.edn.maps import NO_MAP, TOO_MANY, UNCLOSED
 from tracekit.trace.building.assemble import assemble, fits
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.damage.nil import spell_out_nil
-from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import IS_WRONG, PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.marks import OF_INPUT, UNSURE
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import SetAsides, Trace
 from tracekit.vocabulary import find_field
@@ -140,6 +141,8 @@ def read_chunk(path: Path, scope: ChunkScope, apart: bool = False) -> Trace:
     columns, inferred = _columns(path, maps, rows, process)
     if is_anonymous and not apart:
         inferred += (_guess_clients(path, bool(is_invoke.any())),)
+    if isinstance(doubts := columns.pop(UNSURE, None), Column):
+        inferred += (_doubt_export(doubts),)
     if maps.open > 0:
         reason = "the list of operations is not closed, so its end may be missing"
         rejects.add(len(rejects.status) + 1, reason)
@@ -299,6 +302,18 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
     codes = process.array.astype(np.int64)
     codes[unnamed] = len(texts) + numbers
     return coded([*texts, *map(str, range(numbers[-1] + 1))], np.where(rows.usable, codes, -1))
+
+
+def _doubt_export(doubts: Column) -> Guess:
+    """Doubts a history that `convert` has made of a run with more than a history can say."""
+    advice = "analyze the original logs, or convert them to Parquet"
+    evidence = "it was converted from a run whose clocks may differ"
+    reverses: tuple[str, ...] = (VIOLATION,)
+    if any(OF_INPUT in text for text in texts_of(doubts)):
+        evidence = "it was converted from a run with missing or unclear parts"
+        reverses = (PASS, VIOLATION)
+    other = Alternative(IS_WRONG, evidence, advice, reverses=reverses)
+    return Guess(Assumed.READER, "the history is exact", "assumed", advice, [other])
 
 
 def _guess_clients(path: Path, with_invocations: bool) -> Guess:

@@ -18,7 +18,6 @@ from tracekit.base.arrays import Int64
 from tracekit.base.nesting import parse_json
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
-from tracekit.history.models.objects import COUNTER_UPDATES
 from tracekit.inputs.open.pieces import Piece, Text
 from tracekit.inputs.open.text import first_line, read_start, read_text
 from tracekit.inputs.parse.columns import constant
@@ -30,7 +29,6 @@ from tracekit.inputs.parse.numbers import (
     Notation,
     are_rounded_together,
     parse_integers,
-    plain_amounts,
     without_separators,
 )
 from tracekit.inputs.parse.times.dates import NO_TIME
@@ -171,7 +169,6 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
     columns = {name: column for of_field in built for name, column in of_field.items()}
     columns.pop(CSV_ESCAPED, None)
-    columns |= _plain_amounts(columns, header.notation)
     if not scope.is_chunked:  # Chunks might decide differently.
         columns = with_printed_ids(columns, find_field)
     pieces = [columns.pop(name) for name in takewhile(columns.__contains__, csv_metadata_columns())]
@@ -211,18 +208,6 @@ def _open(path: Path) -> tuple[Header, Text]:
     validate_columns(_column_names(header), f"{path}, line {header.line}", "TK201")
     has_only_returns = b"\n" not in head and b"\r" in head
     return header, Text(path, with_line_feeds(read_text(path)) if has_only_returns else None)
-
-
-def _plain_amounts(columns: dict[str, AnyColumn], usual: Notation | None) -> dict[str, AnyColumn]:
-    """Returns the values of a counter if a spreadsheet has grouped their digits."""
-    f = columns.get("f")
-    value = columns.get("value")
-    if not isinstance(f, Column) or not isinstance(value, Column) or value.texts is None:
-        return {}
-    plain = plain_amounts(value.texts, usual) if f.among(COUNTER_UPDATES).any() else value.texts
-    if plain is value.texts:
-        return {}
-    return {"value": from_arrow(plain.take(pa.array(value.array, mask=~value.filled)))}
 
 
 def _column_names(header: Header) -> list[str]:

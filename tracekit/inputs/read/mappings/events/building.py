@@ -13,9 +13,8 @@ from numpy.typing import NDArray
 from tracekit.base import exact_json
 from tracekit.base.statements import Assumed, Statement
 from tracekit.history.canonical import json_text, value_columns
-from tracekit.history.models.objects import COUNTER_UPDATES
 from tracekit.inputs.parse.columns import coded, constant
-from tracekit.inputs.parse.numbers import number_array, plain_amounts
+from tracekit.inputs.parse.numbers import number_array
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks
 from tracekit.inputs.read.language.mapping import LIBRARY, TIME_SOURCE
@@ -128,13 +127,10 @@ def _scalar_columns(
         labels = table.column(guesses.mapping.label).take(rows)
         columns[LABEL] = _expand(labels, pa.array(labels.labels, pa.string()), pa.string())
 
-    calls = events.column("f").labels
-    may_count = not table.typed and not COUNTER_UPDATES.isdisjoint(calls)
+    appends = "append" in events.column("f").labels
     for target, values in events.columns.items():
-        if target == "value" and may_count and values.is_text:
-            values = Values(values.codes, plain_amounts(values.distinct, table.notation))
         if target not in VECTORS:
-            columns[target] = _column(target, values, typed=table.typed, appends="append" in calls)
+            columns[target] = _column(target, values, typed=table.typed, appends=appends)
     if "value" in columns:
         columns |= value_columns(columns["value"], as_integers=not table.typed)
     if "op" in events.columns and guesses.scope.is_chunked:

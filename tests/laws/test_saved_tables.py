@@ -2,6 +2,7 @@
 
 import csv
 import io
+import json
 
 import pandas as pd
 import pytest
@@ -121,7 +122,13 @@ def test_a_table_without_metadata_still_has_a_clock_for_each_source(container):
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("elements", "printed"),
-    [("12", "[{} {}]"), ("ab", "['{}', '{}']"), ("ab", "['{}' '{}']"), ("ab", "[{}, {}]")],
+    [
+        ("12", "[{} {}]"),
+        ("ab", "['{}', '{}']"),
+        ("ab", "['{}' '{}']"),
+        ("ab", "[{}, {}]"),
+        ("ab", "[{} {}]"),
+    ],
 )
 def test_a_list_that_was_read_may_be_printed_by_any_tool(elements, printed):
     lines = ["* => process=a value={v} time_s={t} took=0", "op=get => read"]
@@ -138,8 +145,8 @@ def test_a_list_that_was_read_may_be_printed_by_any_tool(elements, printed):
 def test_a_counter_may_have_thousands_separators(way, delimiter, mark):
     names, options = WAYS[way]
     codes = {(750, f"1{mark}250"): 0, (750, f"2{mark}250"): 1}
-    if mark == ".":  # These may be decimals, and each run is correct in one reading.
-        codes |= {(500, "1.000"): 3, (100, "600.000"): 3}
+    if mark == ".":  # These may be decimals. Only the last run is wrong in both readings.
+        codes |= {(500, "1.000"): 3, (100, "600.000"): 0, (500, "2.000"): 1}
     else:
         codes |= {(500, f"1{mark}000"): 0, (500, f"2{mark}000"): 1}
     for (added, total), code in codes.items():
@@ -159,3 +166,55 @@ def test_members_between_commas_are_not_a_number():
     save({"a.csv": f"op,v,t\n{rows}"})
     lines = ["* => process=a value={v} time_s={t} took=0", "op=add => add", "op=get => read"]
     assert '"100,200"' in tracekit.read_trace("a.csv", lines=lines).get("value").texts.to_pylist()
+
+
+@pytest.mark.sweep(quick=2, slow=10)
+@pytest.mark.parametrize("container", [as_csv, as_json_lines, as_parquet])
+@pytest.mark.parametrize(
+    ("f", "arguments", "result", "code"),
+    [
+        ("add", [500, 750], "1,250", 0),
+        ("add", [500, 750], "1,350", 1),
+        ("add", [500, 500], "1 000", 0),
+        ("add", [100, 100], "200,000", 3),
+        ("write", [7, 1250], "1,250", 3),
+        ("write", [7, 1250], "1,350", 1),
+        ("append", ["x", "y"], "[x y]", 0),
+        ("append", ["x", "y"], "[y x]", 1),
+        ("append", ["[x", "y]"], "[xy]", 0),
+    ],
+)
+def test_a_printed_result_may_be_in_another_file(container, f, arguments, result, code):
+    updates = [{"f": f, "v": argument, "t": k} for k, argument in enumerate(arguments)]
+    files = [container(updates, "a"), container([{"f": "read", "v": result, "t": 5}], "b")]
+    lines = ["* => value={v} time_s={t} took=0", "f=read => read", f"f={f} => call f={f}; ok"]
+    assert tracekit.analyze(files, lines=lines, skew=0).exit_code == code
+
+
+def test_a_history_that_is_exported_from_several_clocks_accuses_nobody():
+    records = events(stale=True)
+    for record in records:
+        record["time_ns"] += pd.Timestamp("2026-03-05").value
+    as_json_lines(records, "both")
+    as_json_lines(records[:4], "a")
+    as_json_lines(records[4:], "b")
+    for logs, code in (("a.jsonl b.jsonl", 3), ("both.jsonl", 1)):
+        assert run(f"convert {logs} -o {code}.edn")[0] == 0
+        assert run(f"analyze {logs}")[0] == run(f"analyze {code}.edn")[0] == code
+
+
+def test_a_history_that_is_exported_from_a_damaged_log_does_not_pass():
+    lines = [json.dumps(event) for event in events(stale=False)]
+    save({"a.jsonl": "\n".join([*lines[:2], lines[2][:40], *lines[2:], ""])})
+    assert run("convert a.jsonl -o a.edn")[0] == 0
+    assert run("analyze a.jsonl")[0] == run("analyze a.edn")[0] == 3
+
+
+def test_a_guessed_table_takes_the_order_of_its_dates_from_another_file():
+    header = "client,op,key,value,start,end\n"
+    row = "{},{},x,{},{day}:{s}0,{day}:{s}1\n".format
+    writes = [row("ann", "write", k, day="31/03/2026 23:59", s=k) for k in (1, 2)]
+    for value, code in ((2, 0), (1, 1)):
+        reads = [row("bob", "read", value, day="01/04/2026 00:00", s=k) for k in (1, 2)]
+        save({"a.csv": header + "".join(writes), "b.csv": header + "".join(reads)})
+        assert tracekit.analyze(["a.csv", "b.csv"], join=True, skew=0).exit_code == code

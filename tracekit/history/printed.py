@@ -1,0 +1,131 @@
+"""Reads the values whose meaning only the calls of the whole run show.
+
+    add 500      add 750      read "1,250"      a counter, so this is a number
+    append x     append y     read "[x y]"      no piece has a bracket, so this is a list
+
+A reader cannot tell, since the updates and the reads may be in different files.
+"""
+
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, concat
+from tracekit.base.statements import Assumed
+from tracekit.english.calls import READS
+from tracekit.history.canonical import json_text, value_columns
+from tracekit.history.numerals import is_arithmetic
+from tracekit.history.value_uses import Uses, uses_by_column
+from tracekit.trace.building.printed import as_scalar_or_string
+from tracekit.trace.columns import Column, matching, numbers_of
+from tracekit.trace.provenance.guesses import IS_WRONG, VIOLATION, Alternative, Guess
+from tracekit.trace.trace import Trace
+from tracekit.trace.values.whole_numbers import BARE_LIST, GROUPED, restore_spelling, with_texts
+
+MAY_BE_DECIMAL = r'^"?-?\d+[.,]\d{3}"?$'
+ADVICE = "write the values as plain numbers, without thousands separators or final zeros"
+
+
+def settle_printed(trace: Trace) -> Trace:
+    """Returns the trace with the lists and numbers that some of its values stand for."""
+    spelled = restore_spelling(trace)
+    uses = uses_by_column(spelled, None)["value"]
+    value = _with_lists(uses)
+    trace = trace if value is uses.value else _with_value(spelled, value)
+
+    is_grouped = _rows_like(value, GROUPED)
+    if (_rows_like(value, r"^-?\d+\.") & ~is_grouped).any():  # Then a point marks decimals.
+        is_grouped &= _rows_like(value, '^"')
+    if not is_grouped.any():
+        return trace
+
+    ungrouped = pc.replace_substring_regex(value.texts, r"[^-\d]", "")
+    is_amount = is_grouped & is_arithmetic(uses)
+    if is_amount.any() and not _may_list_members(value, is_amount):
+        return _settle_amounts(spelled, value, ungrouped, is_amount)
+
+    # Other values are only compared, so their spelling matters only if the run has both.
+    members = pc.split_pattern_regex(value.texts, r"[\[\],]").flatten()
+    has_twin = concat(numbers_of(pc.is_in(ungrouped, members)), False)[value.array] & is_grouped
+    if not has_twin.any():
+        return trace
+    as_numbers = _replace_rows(value, is_grouped, ungrouped)
+    chosen = f"{_quote(value, has_twin)} differs from {_quote(as_numbers, has_twin)}"
+    return _doubt(trace, chosen, partial(_with_value, spelled, as_numbers))
+
+
+def _settle_amounts(trace: Trace, value: Column, ungrouped: pa.Array, is_amount: Bool) -> Trace:
+    """Reads a counter. Unless it shows what ``1.250`` is, a violation needs both readings."""
+    likely = _replace_rows(value, is_amount, ungrouped)
+    # Whoever prints 1.25 as 1.250 would not print 400 without decimals.
+    has_final_zero = (is_amount & _rows_like(value, r'(?:[1-9]\d|\d[1-9])0"?$')).any()
+    is_mixed = has_final_zero and _rows_like(value, r"^[1-9]\d\d$").any()
+    if is_mixed or not _rows_like(value, MAY_BE_DECIMAL)[is_amount].all():
+        return _with_value(trace, likely)
+
+    whole = pc.replace_substring_regex(value.texts, r'^"?(-?\d+)[.,]000"?$', r"\1")
+    other = _replace_rows(value, is_amount, whole)
+    if _rows_like(value, r"\.000$")[is_amount].all():  # Databases print integers in this way.
+        likely, other = other, likely
+    chosen = f"{_quote(value, is_amount)} means {_quote(likely, is_amount)}"
+    return _doubt(_with_value(trace, likely), chosen, partial(_with_value, trace, other))
+
+
+def _may_list_members(value: Column, rows: Bool) -> bool:
+    """Whether a value is like ``100,200`` beside ``100`` and ``200``, which may be a set's."""
+    assert value.texts is not None, "the values are strings"
+    written = set(value.texts.to_pylist())
+    grouped = value.texts.take(np.unique(value.array[rows])).to_pylist()
+    return any(written.issuperset(re.findall(r"\d+", text)) for text in grouped)
+
+
+def _doubt(settled: Trace, chosen: str, reread: Callable[[], Trace]) -> Trace:
+    evidence = "a point or a comma may separate thousands or decimals"
+    other = Alternative(IS_WRONG, evidence, ADVICE, reread, reverses=(VIOLATION,))
+    guess = Guess(Assumed.READER, chosen, "assumed", ADVICE, [other])
+    return replace(settled, inferred=tuple(dict.fromkeys((*settled.inferred, guess))))
+
+
+def _with_lists(uses: Uses) -> Column:
+    """Reads ``[x y]`` and ``[x, y]`` as lists, if they are read after appends without a bracket."""
+    value = uses.value
+    is_read = uses.of_calls(READS)
+    is_list = is_read & _rows_like(value, BARE_LIST)
+    is_piece = uses.of_calls("append") & uses.is_argument
+    if not is_list.any() or not is_piece.any() or _rows_like(value, r"\[")[~is_read].any():
+        return value
+
+    assert value.texts is not None, "the values are strings"
+    have_spaces = _rows_like(value, " ")[is_piece].any()
+    lists = []
+    for text in value.texts.to_pylist():
+        words = re.split(", ?" if have_spaces or "," in text else " ", text[2:-2])
+        lists.append(json_text([as_scalar_or_string(word) for word in words]))
+    return _replace_rows(value, is_list, pa.array(lists))
+
+
+def _rows_like(value: Column, pattern: str) -> Bool:
+    return value.filled & concat(matching(value.texts, pattern), False)[value.array]
+
+
+def _quote(value: Column, rows: Bool) -> str:
+    """Returns the value of the first of some rows."""
+    return str(value.at(int(rows.argmax()))).strip('"')
+
+
+def _replace_rows(value: Column, rows: Bool, new_texts: pa.Array) -> Column:
+    """Gives some rows the new form of their value. new_texts: one for each distinct string."""
+    assert value.texts is not None, "the values are strings"
+    texts = pa.concat_arrays([value.texts, new_texts.cast(value.texts.type)])
+    codes = np.where(rows, value.array + len(value.texts), value.array)
+    return Column(codes, value.mask, texts).compacted()
+
+
+def _with_value(spelled: Trace, value: Column) -> Trace:
+    columns = value_columns(with_texts(value, value.texts, as_integers=True), as_integers=True)
+    return replace(spelled, columns={**spelled.columns, **columns})
