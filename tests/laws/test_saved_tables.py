@@ -218,3 +218,24 @@ def test_a_guessed_table_takes_the_order_of_its_dates_from_another_file():
         reads = [row("bob", "read", value, day="01/04/2026 00:00", s=k) for k in (1, 2)]
         save({"a.csv": header + "".join(writes), "b.csv": header + "".join(reads)})
         assert tracekit.analyze(["a.csv", "b.csv"], join=True, skew=0).exit_code == code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mark", ",. ")
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_a_counter_with_separators_gets_no_wrong_verdict_in_parts(
+    mark, is_lost, monkeypatch, capsys
+):
+    calls = []
+    for k in range(1, 41):
+        total = 250 * (k - (is_lost and k > 30))
+        calls += [("add", 250), ("read", f"{total:,}".replace(",", mark))]
+    rows = [
+        ["a", kind, f, "x", 2 * k + is_ok, value if is_ok or f == "add" else ""]
+        for k, (f, value) in enumerate(calls)
+        for is_ok, kind in enumerate(("invoke", "ok"))
+    ]
+    pd.DataFrame(rows, columns=OWN_NAMES).to_csv("a.csv", index=False)
+    assert run("analyze a.csv --model counter")[0] == is_lost
+    force_parts(monkeypatch, 20, 600)
+    assert analyze(capsys, "a.csv", "--model", "counter")[0] in (is_lost, 3)
