@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, isin, max_by_group
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
@@ -71,10 +71,8 @@ class Zab(Timeline):
     @cached_property
     def snapshot(self) -> Int64:
         """Shape (names,): the zxid of each server's newest snapshot; -1 if none is recorded."""
-        newest = np.full(len(self.names), -1)
         at = self.named("zab.snapshot")
-        np.maximum.at(newest, self.process[at], self.numbers("zab.zxid")[at])
-        return newest
+        return max_by_group(self.process[at], self.numbers("zab.zxid")[at], len(self.names), -1)
 
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]

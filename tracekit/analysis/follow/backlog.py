@@ -21,7 +21,7 @@ from tracekit.analysis.parts.ordering import EARLIEST, best_clock, moments, must
 from tracekit.analysis.parts.rows import compacted, conform, stack, where
 from tracekit.analysis.parts.stats import ChunkStats, largest
 from tracekit.analysis.parts.traffic import without_send
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, mask_of, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, Options
@@ -354,8 +354,7 @@ class Backlog:
             self.past.lost_send = Statement(Why.EVENTS_MISSING, why)
 
     def _remember_messages(self, chosen_in_log_order: Bool) -> None:
-        wanted = np.zeros(len(self._traffic), np.bool_)
-        wanted[self._messages.sends] = True
+        wanted = mask_of(self._messages.sends, len(self._traffic))
         wanted[self._messages.orphans] = True
         # The backlog's rows follow the remembered ones. Those that stay need no remembering.
         wanted[len(wanted) - len(self) :] &= chosen_in_log_order

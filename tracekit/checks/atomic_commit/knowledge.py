@@ -63,10 +63,9 @@ def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) 
     reports = transactions.reports(VOTE, decisions.txn)
     votes = reports[reports.value == YES_VOTE]
     case, vote = members.join(votes, "txn", "process")
-    received = np.zeros(len(members), np.bool_)
     reached_decider = votes.listener[vote] == made.process[case]
     in_time = votes.at[vote] <= made.at[case]
-    received[case[reached_decider & in_time]] = True
+    received = mask_of(case[reached_decider & in_time], len(members))
     own = members.process == made.process
     records = _shows_receipts(transactions, "commit.vote")[made.process]
     # The sender is not recorded.

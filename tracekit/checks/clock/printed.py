@@ -13,7 +13,7 @@ A line that shows the clock falling is always judged.
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, isin, max_by_group, min_by_group
 from tracekit.checks.clock.convention import is_convention
 from tracekit.checks.clock.timed import Timed
 from tracekit.trace.schema import Kind
@@ -95,10 +95,8 @@ def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, 
     ticks = timed.present & np.where(timed.before >= 0, clock > clock[timed.before], ~zero)
     position = timed.program.index
     process = trace.process
-    first = np.full(len(trace.processes), len(trace))
-    last = np.full(len(trace.processes), -1)
-    np.minimum.at(first, process[ticks], position[ticks])
-    np.maximum.at(last, process[ticks], position[ticks])
+    first = min_by_group(process[ticks], position[ticks], len(trace.processes), len(trace))
+    last = max_by_group(process[ticks], position[ticks], len(trace.processes), -1)
     last[last >= MIN_RUNNING] -= MAX_RACING + 1
     # A process that never ticks may have done nothing but start, which took it no more lines than
     # the others.

@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, factorize
+from tracekit.base.arrays import Bool, factorize, mask_of
 from tracekit.checks.isolation.tables import Ints
 from tracekit.history.canonical import canonical, json_text
 from tracekit.trace.columns import Column, numbers_of
@@ -95,8 +95,7 @@ class Dictionary:
 
     def matching(self, pattern: str, codes: Ints) -> Bool:
         """Which codes stand for a recorded string that matches a regular expression."""
-        matches = np.zeros(len(self) + 1, np.bool_)
-        matches[codes] = True
+        matches = mask_of(codes, len(self) + 1)
         matches[len(self._recorded) :] = False
         asked = np.flatnonzero(matches)
         if len(asked):

@@ -20,7 +20,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, max_by_group, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.reigns import CRASHED, STEPPED_DOWN, Reigns, first_from
 from tracekit.checks.leaders.roles import Roles
@@ -268,13 +268,11 @@ class Availability:
         """Returns the last event of each reign that is not later than another event, or -1."""
         known = np.flatnonzero(old >= 0)
         reigns = self.reigns[old[known]]
-        last_seen = np.full(len(old), -1)
         overlaps = self.time[reigns.last] > self.time[until[known]]
         needs_search = overlaps | (self.time[reigns.last] < 0)
         which, at = expand_ranges(np.where(needs_search, reigns.at, reigns.last), reigns.last + 1)
         is_in_time = (self.time[at] >= 0) & (self.time[at] <= self.time[until[known[which]]])
-        np.maximum.at(last_seen, known[which[is_in_time]], at[is_in_time])
-        return last_seen
+        return max_by_group(known[which[is_in_time]], at[is_in_time], len(old), -1)
 
     def _find_recorded_end(self, old: Int64, gaps: Gaps) -> Int64:
         """Returns where each old leader crashed or stepped down, if that opened its gap; else -1."""

@@ -13,7 +13,7 @@ from typing import NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import factorize
+from tracekit.base.arrays import factorize, max_by_group, min_by_group
 from tracekit.base.linking import link
 from tracekit.base.statements import Assumed
 from tracekit.trace.columns import Column
@@ -93,10 +93,8 @@ def _find_periods(trace: Trace) -> list[_Following]:
         time = np.zeros(len(at), np.int64)
 
     pairs, pair = factorize(trace.process[at].astype(np.int64) * len(holders) + follows.array[at])
-    since = np.full(len(pairs), time.max(initial=0))
-    until = np.zeros(len(pairs), np.int64)
-    np.minimum.at(since, pair, time)
-    np.maximum.at(until, pair, time)
+    since = min_by_group(pair, time, len(pairs), time.max(initial=0))
+    until = max_by_group(pair, time, len(pairs), 0)
 
     periods = []
     for first, last, code in zip(since.tolist(), until.tolist(), pairs.tolist(), strict=True):

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, mask_of, order_by
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.request.requests import Requests, spans_recorded
 from tracekit.checks.request.waterfall import waterfall
@@ -99,9 +99,8 @@ def failures(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     """Which requests failed, and at which spans the errors began."""
     failed = r.roots[r.failed[r.roots]]
     # A span whose child failed is not where the error began.
-    inner = np.zeros(len(r.begin), np.bool_)
     parents = r.family.caused_by[r.failed]
-    inner[parents[parents >= 0]] = True
+    inner = mask_of(parents[parents >= 0], len(r.begin))
     first = np.flatnonzero(r.failed & ~inner)
     in_request = r.failed[_request(r)[first]]
     causes, others = (

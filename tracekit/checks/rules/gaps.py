@@ -38,7 +38,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, max_by_group, min_by_group, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Key, Statement, Why, facts_of
 from tracekit.base.words import count
@@ -428,10 +428,8 @@ class Gaps:
         channel_code = pair_codes(sender, trace.process.astype(np.int64))
         channels, numbers = np.unique(channel_code[concat(orphans, matched)], return_inverse=True)
         orphan_channel, matched_channel = np.split(numbers, [len(orphans)])
-        first_matched = np.full(len(channels), len(trace))
-        last_matched = np.full(len(channels), -1)
-        np.minimum.at(first_matched, matched_channel, position[matched])
-        np.maximum.at(last_matched, matched_channel, position[matched])
+        first_matched = min_by_group(matched_channel, position[matched], len(channels), len(trace))
+        last_matched = max_by_group(matched_channel, position[matched], len(channels), -1)
 
         # A log that starts late or ends early would not explain a send that is missing in between.
         after_first = position[orphans] > first_matched[orphan_channel]

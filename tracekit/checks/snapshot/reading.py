@@ -8,7 +8,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, union, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, min_by_group, union, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.facts import expand_ranges
@@ -223,14 +223,12 @@ class Snapshots(Timeline):
 
         It is `UNRECORDED` if there is none.
         """
-        first = np.full(len(c), UNRECORDED)
         notes = self.notes[sort]
         event = EVENTS[sort]
         channel, note = c.join(
             notes, "snapshot", *([event.by] if event.name == RECORD else ["sender", "receiver"])
         )
-        np.minimum.at(first, channel, notes.at[note])
-        return first
+        return min_by_group(channel, notes.at[note], len(c), UNRECORDED)
 
     def cut(self, c: Channels) -> tuple[Int64, Int64]:
         """For each channel, the first event that is excluded at its sender and at its receiver.

@@ -18,7 +18,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, concat, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Int64, concat, inverse_permutation, mask_of, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
@@ -148,9 +148,8 @@ class _Network:
         This is the case for the minimum of messages in flight, where few events could be merged.
         """
         gain = np.maximum(self.weights, 0)
-        once = np.zeros(len(gain), np.bool_)
         share = np.zeros(len(gain), np.int64)
-        once[self.targets] = True
+        once = mask_of(self.targets, len(gain))
         if bool((gain[~once] > 0).any()):
             return False
         targets, first = np.unique(self.targets, return_index=True)

@@ -39,8 +39,7 @@ def mask(window: Window, *rows: Int64) -> Bool:
 def with_messages(window: Window, chosen: Bool) -> Bool:
     """Adds all sends and receives of the messages that the chosen rows belong to."""
     identity = window.execution.messages.identity
-    wanted = np.zeros(int(identity.max(initial=-1)) + 2, np.bool_)
-    wanted[identity[chosen]] = True
+    wanted = mask_of(identity[chosen], int(identity.max(initial=-1)) + 2)
     wanted[-1] = False  # The rows without an id.
     return chosen | wanted[identity]
 
