@@ -17,6 +17,7 @@ from tracekit.base.words import count, listed
 from tracekit.checks.consistency.session_history import applies as reads_and_writes
 from tracekit.checks.consistency.staleness.measure import staleness_of
 from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.fields import has_text
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
@@ -210,16 +211,7 @@ class Partitions(Timeline):
     def refused(self) -> Bool:
         """Shape (m,): operations that a server refused."""
         operations = self.execution.operations
-        f = operations.f
-        by_rule = (
-            []
-            if f is None or f.texts is None
-            else [text in REFUSABLE for text in f.texts.to_pylist()]
-        )
-        if f is None:
-            may_fail = np.zeros(len(operations), np.bool_)
-        else:
-            may_fail = np.array([*by_rule, False])[f.array]
+        may_fail = has_text(operations.f, len(operations), lambda call: call in REFUSABLE)
         refused: Bool = (operations.outcome == Outcome.FAIL) & ~may_fail
         return refused
 

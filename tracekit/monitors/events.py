@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, concat, isin
 from tracekit.base.statements import Statement, Why, facts_of
+from tracekit.checks.rules.fields import has_text
 from tracekit.errors import nearest
 from tracekit.execution import Execution
 from tracekit.history.models import UNKNOWN
@@ -70,9 +71,7 @@ class Pattern:
         """Shape (n,): the rows that have one of the names."""
         matches = np.full(len(trace), not self.names)
         for column in (trace.get("name"), trace.get("f")):
-            if column is not None and column.texts is not None:
-                fits = map(self.fits, texts_of(column))
-                matches |= np.array([*fits, False])[column.array] & column.filled
+            matches |= has_text(column, len(trace), self.fits)
         return matches
 
 

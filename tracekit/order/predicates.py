@@ -239,10 +239,10 @@ def extremes(
     levels, reason = Binder(order, total).total(tree)
     clocks = None if skew_ns is None else synchronise(order, skew_ns)
     scope = Scope.of(order, within, LIMIT, budget_s, None if isinstance(clocks, str) else clocks)
-    if not reason and isinstance(clocks, str):
-        reason = clocks
-    elif not reason:
-        reason = EMPTY if scope.empty else ""
+    if isinstance(clocks, str):
+        reason = reason or clocks
+    if scope.empty:
+        reason = reason or EMPTY
 
     bounds = [
         Extreme(None, None, reason) if reason else extreme(scope, levels, largest)
@@ -298,9 +298,11 @@ def _conjunctive(scope: Scope, condition: Condition, conjunctions: list[Conjunct
         if i and time.monotonic() > scope.ends:
             return Detection(None, method, reason=_out_of_time(i, len(conjunctions)))
         if relevant is None:
-            cut = earliest(scope.order, _inside(scope, conjunction))
+            counts = _earliest(_events(scope.order), _inside(scope, conjunction))
             cut = (
-                None if cut is None else Cut(scope.order, np.maximum(cut.counts, scope.low.counts))
+                None
+                if counts is None
+                else scope.smallest_above(np.maximum(counts, scope.low.counts))
             )
         else:
             reduced = {p: truth[relevant.states[p]] for p, truth in conjunction.items()}
@@ -381,7 +383,8 @@ def _definitely(scope: Scope, condition: Condition) -> Detection:
         if i and time.monotonic() > scope.ends:
             return Detection(None, method, reason=_out_of_time(i, len(conjunctions or ())))
         if whole:
-            cut = unavoidable(scope.order, conjunction)
+            counts = _unavoidable(_events(scope.order), conjunction)
+            cut = None if counts is None else scope.smallest_above(counts)
         elif isinstance(relevant, str) or relevant is None:
             break
         else:
@@ -446,22 +449,6 @@ class _Events:
     vectors: NDArray[np.int32]
 
 
-def earliest(order: HappensBefore, conjunction: Conjunction) -> Cut | None:
-    """The smallest consistent cut in which every process's condition holds, or else None."""
-    counts = _earliest(_events(order), conjunction)
-    return None if counts is None else Cut(order, counts).smallest_above()
-
-
-def unavoidable(order: HappensBefore, conjunction: Conjunction) -> Cut | None:
-    """A consistent cut in which every process's condition holds and that no observation can avoid.
-
-    Every observation passes through a cut in the same runs of true states. None if some observation
-    avoids them all.
-    """
-    counts = _unavoidable(_events(order), conjunction)
-    return None if counts is None else Cut(order, counts).smallest_above()
-
-
 def _events(order: HappensBefore) -> _Events:
     return _Events(order.program.rows, order.program.starts, order.last_receive, order.vectors)
 
@@ -485,7 +472,7 @@ def _earliest(events: _Events, conjunction: Conjunction) -> NDArray[np.int64] | 
 
 
 def _unavoidable(events: _Events, conjunction: Conjunction) -> NDArray[np.int64] | None:
-    """Like `_earliest`, for unavoidable runs."""
+    """Like `_earliest`, for runs of true states that every observation passes through together."""
     first, last, starts = _runs(events, conjunction)
     run = np.full(len(events.starts) - 1, -1, np.int64)
     run[list(conjunction)] = 0

@@ -6,10 +6,9 @@ It has a lane per process, and the steps are numbered as in the text.
 import html
 from collections.abc import Sequence
 
-import numpy as np
-
 from tracekit.base.locations import parse_event
 from tracekit.base.words import clean
+from tracekit.checks.rules.witness import operation_at
 from tracekit.execution import Execution
 from tracekit.results import PARTS_OF_SUM, Step, Violation
 
@@ -98,13 +97,7 @@ def _intervals(steps: Sequence[Step], execution: Execution) -> list[tuple[int, i
     Empty unless every step is a distinct operation.
     """
     operations = execution.operations
-    chosen = []
-    for step in steps:
-        row = execution.trace.find(step.event)
-        own = np.flatnonzero(
-            ((operations.invoke == row) | (operations.completion == row)) & (operations.invoke >= 0)
-        )
-        if not len(own) or own[0] in chosen:
-            return []
-        chosen.append(own[0])
+    chosen = [operation_at(execution, step.event) for step in steps]
+    if -1 in chosen or len(set(chosen)) < len(chosen) or (operations.invoke[chosen] < 0).any():
+        return []
     return [(int(operations.start[k]), int(operations.end[k])) for k in chosen]

@@ -8,10 +8,12 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin
+from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, code_of
 from tracekit.checks.consistency.session_history import CAUSES
+from tracekit.checks.rules.fields import has_text
+from tracekit.checks.rules.witness import operation_at
 from tracekit.english.calls import REGISTER_WRITES
 from tracekit.execution import Execution
 from tracekit.history.canonical import parse_value
@@ -102,8 +104,8 @@ def server_at(trace: Trace, row: int) -> str | None:
 def miss_of(violation: Violation, execution: Execution) -> Miss | None:
     """What a violation is about, or None if a read is not what breaks the rule."""
     history = execution.derive(_History)
-    witness = [history.operation(event.event) for event in violation.events]
-    if not witness or witness[-1] is None or history.operations.outcome[witness[-1]] != Outcome.OK:
+    witness = [operation_at(execution, event.event) for event in violation.events]
+    if not witness or witness[-1] < 0 or history.operations.outcome[witness[-1]] != Outcome.OK:
         return None
     read = history.call(witness[-1])
     if read.f not in READS:
@@ -112,7 +114,7 @@ def miss_of(violation: Violation, execution: Execution) -> Miss | None:
     # The candidates are the witness's other writes to the key, and the writes that its reads saw.
     key = history.operations.keys[0]
     read_key = key[witness[-1]]
-    earlier = [one for one in reversed(witness[:-1]) if one is not None and key[one] == read_key]
+    earlier = [one for one in reversed(witness[:-1]) if one >= 0 and key[one] == read_key]
     writes = [one for one in earlier if history.is_write[one]]
     writes += [write for write in map(history.source, earlier) if write is not None]
     lacking = [call for call in map(history.call, writes[:MAX_WRITES]) if not reflects(read, call)]
@@ -136,8 +138,8 @@ def is_named(write: Call, text: str) -> bool:
 def is_written(value: Any, write: Call, execution: Execution) -> bool:
     """Whether some call writes a value to the key of a write."""
     history = execution.derive(_History)
-    operation = history.operation(execution.trace.event(write.invoke))
-    return operation is not None and len(history.writes_of(operation, value)) > 0
+    operation = operation_at(execution, execution.trace.event(write.invoke))
+    return operation >= 0 and len(history.writes_of(operation, value)) > 0
 
 
 class Witness:
@@ -146,8 +148,10 @@ class Witness:
     def __init__(self, violation: Violation, execution: Execution) -> None:
         self._history = history = execution.derive(_History)
         self._edges = violation.edges
-        operations = {event.event: history.operation(event.event) for event in violation.events}
-        self._operations = {name: one for name, one in operations.items() if one is not None}
+        operations = {
+            event.event: operation_at(execution, event.event) for event in violation.events
+        }
+        self._operations = {name: one for name, one in operations.items() if one >= 0}
         calls = {name: history.call(one) for name, one in self._operations.items()}
         self._names = {call.invoke: name for name, call in calls.items()}
         self.reads = [call for call in calls.values() if call.f in READS]
@@ -181,23 +185,8 @@ class _History:
     def __init__(self, execution: Execution) -> None:
         self.trace: Trace = execution.trace
         self.operations: Operations = execution.operations
-        f = self.operations.f
-        reads = (
-            []
-            if f is None or f.texts is None
-            else [code for code in map(f.code, READS) if code >= 0]
-        )
-        self.is_read: Bool = (
-            isin(f.array, reads) if f is not None else np.zeros(len(self.operations), np.bool_)
-        )
+        self.is_read = has_text(self.operations.f, len(self.operations), lambda f: f in READS)
         self.is_write = ~self.is_read & (self.operations.outcome != Outcome.FAIL)
-
-    def operation(self, event: str) -> int | None:
-        row = self.trace.find(event)
-        if row is None:
-            return None
-        own = np.flatnonzero((self.operations.invoke == row) | (self.operations.completion == row))
-        return int(own[0]) if len(own) else None
 
     def source(self, read: int) -> int | None:
         """The only write of the value that a read returned."""

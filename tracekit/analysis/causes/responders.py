@@ -18,6 +18,7 @@ from tracekit.base.words import listed
 from tracekit.checks.consistency.history import History, history_of, transactional
 from tracekit.checks.consistency.tally import is_tally
 from tracekit.checks.durability.losses import find_losses
+from tracekit.checks.rules.witness import operation_at
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.results import Cause, Violation
@@ -63,16 +64,9 @@ def name_responders(violation: Violation, execution: Execution) -> Cause | None:
 
 def _find_answered_calls(violation: Violation, execution: Execution) -> dict[str, int]:
     """Returns the operation of each event of the witness, if it succeeded."""
-    operations = execution.operations
-    calls = {}
-    for event in violation.events:
-        row = execution.trace.find(event.event)
-        is_own = ((operations.invoke == row) | (operations.completion == row)) & (
-            operations.outcome == Outcome.OK
-        )
-        if is_own.any():
-            calls[event.event] = int(is_own.argmax())
-    return calls
+    outcome = execution.operations.outcome
+    calls = {event.event: operation_at(execution, event.event) for event in violation.events}
+    return {name: one for name, one in calls.items() if one >= 0 and outcome[one] == Outcome.OK}
 
 
 def _find_position(trace: Trace, events: Sequence[str], fault: int) -> int:

@@ -16,6 +16,7 @@ from tracekit.analysis.ids.per import Per, append_pairs, parse_per, spell_key
 from tracekit.analysis.ids.tables import OpenLog, is_plain_parquet, open_parquet_log, open_text_log
 from tracekit.base.arrays import Int64, combine_codes, order_by, unique
 from tracekit.base.spelling import letters_of
+from tracekit.checks.rules.fields import numbers_or
 from tracekit.inputs.find.process_names import name_files
 from tracekit.inputs.lines.files import LogFiles, is_text, name_apart
 from tracekit.inputs.lines.stacks import find_frames
@@ -183,7 +184,7 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
     rows = np.arange(len(trace))
     if "span.name" in trace:
         rows = rows[_values(trace, "name").among(("span.start",))]
-    times = _numbers(trace, "time_ns", NEVER)
+    times = numbers_or(trace, "time_ns", NEVER)
     rows = rows[order_by(times[rows])]
 
     processes = pa.array(trace.processes, TEXT).take(trace.process)
@@ -197,9 +198,9 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
     pairs = [(per.text, _read_field(trace, per.text)) for per in pers if per.is_key]
     texts = append_pairs(names, pairs)
     sources = _values(trace, "source")
-    lines = _numbers(trace, "line", 0)
+    lines = numbers_or(trace, "line", 0)
     # A span is exported when it ends, so one that began shortly before the end may be missing.
-    longest = int(_numbers(trace, "span.duration_ns", 0).max())
+    longest = int(numbers_or(trace, "span.duration_ns", 0).max())
     losses = _describe_losses(trace)
     span_ids = _texts(trace, "span.id")
     parent_ids = _texts(trace, "span.parent")
@@ -272,13 +273,6 @@ def _values(trace: Trace, name: str) -> Values:
 def _texts(trace: Trace, name: str) -> pa.Array:
     values = _values(trace, name)
     return values.distinct.cast(TEXT).take(pa.array(values.codes, mask=values.codes < 0))
-
-
-def _numbers(trace: Trace, name: str, otherwise: int) -> Int64:
-    column = trace.get(name)
-    if column is None:
-        return np.full(len(trace), otherwise)
-    return np.where(column.filled, column.array.astype(np.int64), otherwise)
 
 
 def _partition(rows: Int64, codes: Int64) -> list[Int64]:

@@ -7,14 +7,14 @@ known servers                             their last errors, and a loop
 a lasting loop of errors                  those errors
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.analysis.summary.model import TROUBLE, LogSummary, Part
-from tracekit.base.arrays import Int64, unique
+from tracekit.base.arrays import unique
 from tracekit.english.headers import shorten_line
 from tracekit.english.trouble import CRASH, MAY_BE_ERROR
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
@@ -36,11 +36,11 @@ def summarize_unjudged(logs: Logs, has_failed: bool) -> LogSummary:
     texts = _own_texts(logs)
     has_few_events = sum(account.total - 2 * account.used for account in trace.accounts) > 0
     if has_failed or has_few_events:
-        return _summarize(texts)
+        return summarize(texts)
     is_drafted = any(account.reader == DRAFTED for account in trace.accounts)
     # A draft may have taken the errors for events. Otherwise, a failed call is no error of the log.
     events = {name: logs.named(name).numbers for name in texts}
-    return _summarize(texts, {} if is_drafted and "f" not in trace else events).only(*TROUBLE)
+    return summarize(texts, {} if is_drafted and "f" not in trace else events).only(*TROUBLE)
 
 
 def summarize_servers(logs: Logs, loops: Collection[str], is_waiting: bool) -> LogSummary:
@@ -64,7 +64,7 @@ def add_skipped_logs(summary: LogSummary, logs: Logs) -> LogSummary:
     }
     if not skipped:
         return summary
-    others = _summarize(skipped)
+    others = summarize(skipped)
     own = summary.where(lambda one: one.log not in skipped).select_brief()
     parts = {part: (*own.parts.get(part, ()), *others.parts.get(part, ())) for part in Part}
     files = tuple(dict.fromkeys([*summary.files, *others.files]))
@@ -76,12 +76,6 @@ def summarize_loops(logs: Logs, shapes: set[str]) -> LogSummary | None:
     if not shapes:
         return None
     return summarize_shapes(_own_texts(logs), shapes)
-
-
-def _summarize(
-    texts: Mapping[str, Text], harmless: Mapping[str, Int64] | None = None
-) -> LogSummary:
-    return summarize(texts, harmless)
 
 
 def _own_texts(logs: Logs) -> dict[str, Text]:

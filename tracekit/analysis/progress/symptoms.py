@@ -8,7 +8,7 @@ from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic, shows
 from tracekit.analysis.progress.lines.quotes import MAX_REPEATED, NEARBY, quote
 from tracekit.analysis.progress.overdue import TIMES_SLOW
 from tracekit.analysis.progress.story import as_notes, rough_duration
-from tracekit.analysis.stall import Note, Quote, Stall, State
+from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.analysis.summary.panics import MAX_DUMP, find_blocked
 from tracekit.base.words import count, with_subjects
 from tracekit.checks import WORK_FOR
@@ -91,9 +91,7 @@ def find_missed_target(execution: Execution) -> Stall | None:
         f"The test asks for {100 * target:g}% availability, "
         f"but only {succeeded:,} of {count(len(calls), 'call')} succeeded."
     )
-    first = Note(
-        "This is the first call that did not.", trace.event(failed[0]), trace.source(failed[0])
-    )
+    [first] = as_notes([("This is the first call that did not.", failed[0])], trace)
     ends = calls.completion[(calls.outcome != Outcome.OK) & (calls.completion >= 0)]
     notes = (first, *as_notes(describe_errors(trace, ends), trace))
     return Stall(
@@ -139,11 +137,8 @@ def find_churn(logs: Logs) -> Stall | None:
     summary = (
         f"Leaders keep changing without a recorded fault: {len(elected):,} in the last {period}."
     )
-    first = Note(
-        "They were still running when the next election deposed them.",
-        trace.event(elected[0]),
-        trace.source(elected[0]),
-    )
+    sentence = "They were still running when the next election deposed them."
+    [first] = as_notes([(sentence, elected[0])], trace)
     return Stall(
         state=State.NOTED,
         kind="leader-churn",

@@ -11,6 +11,7 @@ from tracekit.checks.consistency.doubts import SELF_CONTAINED_MODELS
 from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.checks.consistency.tally import is_tally
 from tracekit.checks.rules.gaps import Gaps
+from tracekit.checks.rules.witness import operation_at
 from tracekit.execution import Execution
 from tracekit.history.models import ABSENT, ANY
 from tracekit.history.operations import BEGINNING, NEVER
@@ -45,18 +46,12 @@ def add_caveats(execution: Execution, result: CheckResult) -> CheckResult:
     return replace(result, violations=tuple(map(with_caveat, result.violations)))
 
 
-def _operation_at(execution: Execution, event: str) -> int:
-    operations = execution.operations
-    row = execution.trace.find(event)
-    return int(np.argmax((operations.completion == row) | (operations.invoke == row)))
-
-
 def _missing_line(execution: Execution, violation: Violation) -> str:
     """The call whose missing invocation could make the last response right; empty if none."""
     if transactional(execution) or (history := execution.derive(history_of)).choice is None:
         return "a transaction that wrote what was read" if violation.anomaly in UNWRITTEN else ""
     actions = history.actions
-    culprit = _operation_at(execution, violation.events[-1].event)
+    culprit = operation_at(execution, violation.events[-1].event)
     entries = np.flatnonzero(actions.operation == culprit)
     where = history.object_name(culprit)
     if not len(entries) or history.model.name in SELF_CONTAINED_MODELS:
@@ -102,7 +97,7 @@ def _smallest_margin(execution: Execution, violation: Violation) -> int | None:
     margins = []
     for edge in violation.edges:
         if code_of(edge.reason) is Link.REAL_TIME or violation.anomaly.endswith("-realtime"):
-            one, other = (_operation_at(execution, event) for event in (edge.start, edge.end))
+            one, other = (operation_at(execution, event) for event in (edge.start, edge.end))
             end = int(operations.end[[one, other]].min())
             start = int(operations.start[[one, other]].max())
             if (

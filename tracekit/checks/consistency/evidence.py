@@ -14,10 +14,12 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, factorize, order_by
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count, listed
 from tracekit.checks.consistency.history import BEFORE, READS_FROM, History, Tie
+from tracekit.checks.rules.fields import has_text
+from tracekit.checks.rules.witness import operation_at
 from tracekit.history.canonical import json_text
 from tracekit.history.models import ABSENT, ANY
 from tracekit.history.models.values import coded
@@ -52,7 +54,7 @@ def with_evidence(history: History, violation: Violation, by_real_time: bool) ->
     by_real_time: whether the rule is that a response must reflect the updates acknowledged before
         its call.
     """
-    events = {_operation_at(history, event.event): event for event in violation.events}
+    events = {operation_at(history.execution, event.event): event for event in violation.events}
     if -1 in events or len(events) < len(violation.events) or not events:
         return violation
     culprit = list(events)[-1]
@@ -81,7 +83,7 @@ def with_evidence(history: History, violation: Violation, by_real_time: bool) ->
         summary = f"{violation.summary} {evidence.sentence}".strip()
     steps = []
     for event in rebuilt.events:
-        operation = _operation_at(history, event.event)
+        operation = operation_at(history.execution, event.event)
         if operation in failed.operations and history.call(operation) == "cas":
             # Its usual description says only that it missed the old value.
             attempt = (
@@ -116,14 +118,6 @@ def _with_failed_bars(
         bars.append({**bar, "skipped": 0, "point": None, "wrong": False})
     bars.sort(key=lambda bar: BEGINNING if bar["start"] is None else bar["start"])
     return {**picture, "operations": bars, "total": picture["total"] + len(failed)}
-
-
-def _operation_at(history: History, event: str) -> int:
-    """The operation that an event belongs to; -1 if none."""
-    operations = history.operations
-    row = history.execution.trace.find(event)
-    matches = (operations.completion == row) | (operations.invoke == row)
-    return int(matches.argmax()) if matches.any() else -1
 
 
 def _some(texts: list[str]) -> str:
@@ -171,13 +165,9 @@ class _Response:
 
     def _are(self, *calls: str) -> Bool:
         f = self.history.operations.f
-        model = self.history.model
-        if f is None or f.texts is None:
-            return np.zeros(len(self.given), np.bool_)
-        codes = [
-            code for code, name in enumerate(f.texts.to_pylist()) if model.canonical(name) in calls
-        ]
-        return f.filled & isin(f.array, codes)
+        return has_text(
+            f, len(self.given), lambda name: self.history.model.canonical(name) in calls
+        )
 
     def _in_order(self, chosen: Bool) -> Int64:
         operations = np.flatnonzero(chosen)

@@ -17,6 +17,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.rules import witness
+from tracekit.checks.rules.fields import has_text
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
@@ -352,15 +353,11 @@ class History:
 
         Some logs give a read its result as an argument.
         """
-        f = self.operations.f
-        if f is None or f.texts is None:
-            return np.zeros(len(self.operations), np.bool_)
-        stores = [
-            (self.model.canonical(name) or name) not in STORES_NOTHING
-            for name in f.texts.to_pylist()
-        ]
-        chosen: NDArray[np.bool_] = np.array([*stores, False])[f.array]
-        return chosen
+
+        def stores(name: str) -> bool:
+            return (self.model.canonical(name) or name) not in STORES_NOTHING
+
+        return has_text(self.operations.f, len(self.operations), stores)
 
     def violation(
         self,

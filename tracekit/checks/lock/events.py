@@ -180,8 +180,8 @@ class Locks(Timeline):
         position_or_none = concat(self.positions, -1)
         asked = position_or_none[operations.invoke]
         answered = position_or_none[operations.completion]
-        gets = self._called(ACQUIRE)
-        gives = self._called(RELEASE)
+        gets = self._has("f", *ACQUIRE)
+        gives = self._has("f", *RELEASE)
 
         # A second response is a call without an invocation.
         successes = np.flatnonzero((gets | gives) & self.kind(Kind.OK))
@@ -194,7 +194,7 @@ class Locks(Timeline):
         other = np.where(asked >= 0, asked, at)
         key = self.values("key")
         lock = np.where(key[at] >= 0, key[at], key[other])
-        refused = self.kind(Kind.FAIL) | self._returns_false
+        refused = self.kind(Kind.FAIL) | self._has("value", "false")
         outcome = np.select([refused[at], self.kind(Kind.OK)[at]], [NO, YES], MAYBE)
         is_acquire = gets[at] | gets[other]
         calls = Calls(
@@ -215,16 +215,11 @@ class Locks(Timeline):
         calls.asked[call[lacks_invocation]] = invoked.asked[same[lacks_invocation]]
         return calls.by("at")
 
-    def _called(self, names: tuple[str, ...]) -> Bool:
-        f = self.trace.get("f")
-        return np.zeros(len(self.rows), np.bool_) if f is None else f.among(names)[self.rows]
-
-    @cached_property
-    def _returns_false(self) -> Bool:
-        value = self.trace.get("value")
-        if value is None:
-            return np.zeros(len(self.rows), np.bool_)
-        return value.among(["false"])[self.rows]
+    def _has(self, field: str, *texts: str) -> Bool:
+        column = self.trace.get(field)
+        return (
+            np.zeros(len(self.rows), np.bool_) if column is None else column.among(texts)[self.rows]
+        )
 
     @cached_property
     def client_events(self) -> Events:

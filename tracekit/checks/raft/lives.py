@@ -16,6 +16,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, concat, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.state import MESSAGES, ROLE_EVENTS
+from tracekit.checks.rules.fields import has_text, numbers_or
 from tracekit.english.absence import find_nobodies
 from tracekit.order.precedence.real_time import axis_clock, readings_in_order
 from tracekit.trace.columns import Column, ListColumn
@@ -104,14 +105,7 @@ def times_of(trace: Trace) -> Int64:
 
 def terms_of(trace: Trace) -> Int64:
     """The term that each row records; -1 if it has none."""
-    return _numbers(trace, "raft.term")
-
-
-def _numbers(trace: Trace, field: str) -> Int64:
-    column = trace.get(field)
-    if column is None or column.texts is not None:
-        return np.full(len(trace), -1)
-    return np.where(column.filled, column.array, -1)
+    return numbers_or(trace, "raft.term", -1)
 
 
 def has_several(trace: Trace, field: str) -> bool:
@@ -238,14 +232,8 @@ def _is_server(trace: Trace, name: str) -> bool:
 
 
 def _knows_leader(trace: Trace) -> Bool:
-    knows = trace.named("raft.become_leader", "raft.learn_leader")
-    role = trace.get("raft.role")
-    if role is not None and role.texts is not None:
-        leading = [
-            code for code, text in enumerate(role.texts.to_pylist()) if text.lower() == "leader"
-        ]
-        knows = knows | isin(role.array, leading)
-    return knows
+    leads = has_text(trace.get("raft.role"), len(trace), lambda role: role.lower() == "leader")
+    return leads | trace.named("raft.become_leader", "raft.learn_leader")
 
 
 def _names_other(trace: Trace, field: str) -> Bool:

@@ -1,11 +1,18 @@
-"""Which of a domain's fields a recording has.
+"""Which of a domain's fields a recording has, and how to read those that it may lack.
 
 For missing events, see `tracekit.checks.rules.gaps`.
 """
 
+from collections.abc import Callable
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.trace.building.assemble import describe, fits
+from tracekit.trace.columns import Column
+from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields
 
 ORDER_FIELDS = frozenset({"message", "peer", "index"})
@@ -55,3 +62,20 @@ def _why_missing(execution: Execution, name: str) -> Statement:
 
 def _normalize(name: str) -> str:
     return name.replace("_", "").replace("-", "").lower()
+
+
+def numbers_or(trace: Trace, name: str, absent: int) -> Int64:
+    """The numbers of a column, with `absent` in the rows that have none."""
+    column = trace.get(name)
+    if column is None or column.texts is not None:
+        return np.full(len(trace), absent)
+    return np.where(column.filled, column.array.astype(np.int64, copy=False), absent)
+
+
+def has_text(column: Column | None, size: int, is_wanted: Callable[[str], bool]) -> Bool:
+    """Which of `size` rows have a wanted string. It asks once about each distinct string."""
+    if column is None or column.texts is None:
+        return np.zeros(size, np.bool_)
+    by_code = np.array([*map(is_wanted, column.texts.to_pylist()), False])
+    wanted: Bool = by_code[column.array] & column.filled
+    return wanted

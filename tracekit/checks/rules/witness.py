@@ -122,3 +122,11 @@ def _message_chain(execution: Execution, first: int, second: int) -> Statement |
         escaped = reason.replace("{", "{{").replace("}", "}}")
         return Statement(Link.MESSAGE, reason, tie=f"after {{}}, through {escaped}")
     return None
+
+
+def operation_at(execution: Execution, event: str) -> int:
+    """The operation that an event invokes or completes; -1 if there is none. O(operations)."""
+    operations = execution.operations
+    row = execution.trace.find(event)
+    is_own = (operations.invoke == row) | (operations.completion == row)
+    return int(is_own.argmax()) if is_own.any() else -1

@@ -12,7 +12,6 @@ from tracekit.order.global_states.conditions import (
     Condition,
     Levels,
     Local,
-    Never,
     Number,
     Pair,
     Some,
@@ -86,8 +85,7 @@ class Binder:
         if first == second:
             truth = related(left, right, expression.operator)
             return Local(first, ~truth if negated else truth)
-        pair = Pair(first, second, left, right, expression.operator)
-        return Never(pair) if negated else pair
+        return Pair(first, second, left, right, expression.operator, negated)
 
     def total(self, total: Total) -> tuple[Levels, str]:
         """Each process's contribution to a total, without its constant.

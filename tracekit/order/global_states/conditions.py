@@ -84,18 +84,22 @@ class Sum:
 
 @immutable
 class Pair:
-    """Compares fields of two processes. See `related`."""
+    """Compares fields of two processes. See `related`.
+
+    Because of missing values, a negation is not the comparison with the opposite operator.
+    """
 
     first: int
     second: int
     left: States
     right: States
     operator: str
+    is_negated: bool
 
     def holds(self, counts: Counts) -> bool:
         left = self.left.at(counts[self.first])
         right = self.right.at(counts[self.second])
-        return bool(related(left, right, self.operator)[0])
+        return bool(related(left, right, self.operator)[0]) != self.is_negated
 
     def changes(self) -> Iterator[tuple[int, Truth]]:
         for process, states in ((self.first, self.left), (self.second, self.right)):
@@ -128,20 +132,7 @@ class Some:
         return _of_all(self.parts)
 
 
-@immutable
-class Never:
-    """The negation of a `Pair`. Because of missing values, this is not itself a comparison."""
-
-    part: Pair
-
-    def holds(self, counts: Counts) -> bool:
-        return not self.part.holds(counts)
-
-    def changes(self) -> Iterator[tuple[int, Truth]]:
-        return self.part.changes()
-
-
-Condition = Local | Number | Sum | Pair | All | Some | Never
+Condition = Local | Number | Sum | Pair | All | Some
 
 
 def _of_all(parts: Sequence[Condition]) -> Iterator[tuple[int, Truth]]:

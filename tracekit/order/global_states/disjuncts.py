@@ -6,7 +6,6 @@ from math import comb
 from tracekit.order.global_states.conditions import (
     Condition,
     Local,
-    Never,
     Number,
     Pair,
     Some,
@@ -27,7 +26,7 @@ def disjuncts(condition: Condition, limit: int) -> list[Conjunction] | None:
         return [{condition.process: condition.truth}] if condition.truth.any() else []
     if isinstance(condition, Number):
         return _expand_count(condition, limit)
-    if isinstance(condition, Pair | Never | Sum):
+    if isinstance(condition, Pair | Sum):
         return None
     lists = [disjuncts(part, limit) for part in condition.parts]
     if isinstance(condition, Some):

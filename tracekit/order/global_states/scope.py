@@ -4,6 +4,7 @@ It is a window of an execution, and the order that its cuts must respect.
 """
 
 import time
+from bisect import bisect_left
 from collections.abc import Mapping
 from dataclasses import replace
 
@@ -88,19 +89,17 @@ class Scope:
         """The largest consistent cut within the given one."""
         if self.clocks is None:
             return cut.largest_below()
+
         # The events whose past lies in the cut form a prefix of each process, so bisection finds
         # them.
-        counts = np.zeros_like(cut.counts)
-        for p, most in enumerate(cut.counts.tolist()):
-            begin = 0
-            end = most
-            rows = self.order.program.of_process(p)
-            while begin < end:
-                middle = (begin + end + 1) // 2
-                inside = bool((self.frontiers(rows[middle - 1 : middle])[0] <= cut.counts).all())
-                begin, end = (middle, end) if inside else (begin, middle - 1)
-            counts[p] = begin
-        return Cut(self.order, counts)
+        def needs_more(row: int) -> bool:
+            return bool((self.frontiers(np.array([row]))[0] > cut.counts).any())
+
+        counts = [
+            bisect_left(self.order.program.of_process(p), True, hi=most, key=needs_more)
+            for p, most in enumerate(cut.counts.tolist())
+        ]
+        return Cut.of(self.order, counts)
 
     def sure(self) -> Scope:
         """The part of the scope in which every event's past is known."""

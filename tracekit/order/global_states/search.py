@@ -44,13 +44,12 @@ class Lattice:
         It also returns the first cut that satisfies it but is not good.
         """
         doubtful: Cut | None = None
-        for level in self._levels(lambda cut, holds: True):
-            for counts, holds in level:
-                if holds:
-                    cut = self.cut(counts)
-                    if good(cut):
-                        return cut, doubtful
-                    doubtful = doubtful or cut
+        for counts, holds in self._visit(passes_matches=True):
+            if holds:
+                cut = self.cut(counts)
+                if good(cut):
+                    return cut, doubtful
+                doubtful = doubtful or cut
         return None, doubtful
 
     def avoided(self) -> tuple[bool, Cut | None]:
@@ -60,56 +59,43 @@ class Lattice:
         """
         met: Counts | None = None
         last = tuple(len(states) - 1 for states in self.relevant.states)
-        for level in self._levels(lambda cut, holds: not holds):
-            for counts, holds in level:
-                if holds:
-                    met = met or counts
-                elif counts == last:
-                    return True, None
+        for counts, holds in self._visit(passes_matches=False):
+            if holds:
+                met = met or counts
+            elif counts == last:
+                return True, None
         return False, None if met is None else self.cut(met)
 
     def cut(self, counts: Counts) -> Cut:
         """The smallest cut of the execution for a cut of the relevant events."""
         return self.relevant.cut(np.array(counts, np.int64))
 
-    def _levels(
-        self, follow: Callable[[Counts, bool], bool]
-    ) -> Iterator[list[tuple[Counts, bool]]]:
+    def _visit(self, *, passes_matches: bool) -> Iterator[tuple[Counts, bool]]:
         """Yields the cuts level by level, each with whether it satisfies the condition.
 
-        follow: whether to continue from a cut.
+        passes_matches: whether to continue from a cut that does.
         """
         states = [some.tolist() for some in self.relevant.states]
         level: set[Counts] = {(0,) * len(states)}
         size = 0
         limit = self.relevant.scope.limit
+        ends = self.relevant.scope.ends
         while level:
             judged: list[tuple[Counts, bool]] = []
             for counts in sorted(level):
                 if self.examined >= limit:
                     self._give_up(f"more than {limit:,} consistent cuts", size)
-                    yield judged
-                    return
-                if (
-                    self.examined % CUTS_PER_TURN == 0
-                    and time.monotonic() > self.relevant.scope.ends
-                ):
+                elif self.examined % CUTS_PER_TURN == 0 and time.monotonic() > ends:
                     self._give_up(f"time ran out after {self.examined:,} consistent cuts", size)
-                    yield judged
+                if self.why_stopped:
+                    yield from judged
                     return
                 self.examined += 1
-                judged.append(
-                    (
-                        counts,
-                        self.condition.holds(
-                            [some[n] for some, n in zip(states, counts, strict=True)]
-                        ),
-                    )
-                )
-            yield judged
-            level = self._above(
-                (counts for counts, holds in judged if follow(counts, holds)), limit - self.examined
-            )
+                state = [some[n] for some, n in zip(states, counts, strict=True)]
+                judged.append((counts, self.condition.holds(state)))
+            yield from judged
+            followed = (counts for counts, holds in judged if passes_matches or not holds)
+            level = self._above(followed, limit - self.examined)
             size += 1
 
     def _above(self, level: Iterable[Counts], most: int) -> set[Counts]:

@@ -9,6 +9,7 @@ Global Time in Distributed Systems", ICDCS 1987).
 For Lamport and vector timestamps, see `HappensBefore.lamport` and `HappensBefore.frontiers`.
 """
 
+from bisect import bisect_left
 from collections.abc import Iterator
 from fractions import Fraction
 from functools import cached_property
@@ -196,18 +197,10 @@ class Pair:
             return _line(x[some], y[some], upper[some], len(self.readings.sent)) is not None
 
         # One point fits and all together do not. Find the shortest prefix that does not.
-        low = 1
-        end = len(x)
-        while end - low > 1:
-            middle = (low + end) // 2
-            low, end = (middle, end) if fits(0, middle) else (low, middle)
+        end = bisect_left(range(len(x)), True, lo=2, key=lambda end: not fits(0, end))
 
         # Then find the shortest suffix of that prefix that does not.
-        begin = 0
-        high = end - 1
-        while high - begin > 1:
-            middle = (begin + high) // 2
-            begin, high = (begin, middle) if fits(middle, end) else (middle, high)
+        begin = bisect_left(range(end - 1), True, lo=1, key=lambda begin: fits(begin, end)) - 1
         return int(members[order[begin]]), int(members[order[end - 1]])
 
     @property
@@ -248,8 +241,8 @@ def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | Non
     return Line((slowest, fastest), (lowest_offset, highest_offset), x0)
 
 
-def _tightest(above: list[Point], below: list[Point], rate: Fraction) -> tuple[Point, Point]:
-    """The upper and the lower point that leave the smallest gap for a line with this rate."""
+def _tightest(above: list[Point], below: list[Point], rate: Fraction) -> tuple[int, int]:
+    """The rise and the run between the two points that leave a line of this rate the least gap."""
     numerator = rate.numerator
     denominator = rate.denominator
 
@@ -258,7 +251,9 @@ def _tightest(above: list[Point], below: list[Point], rate: Fraction) -> tuple[P
         x, y = point
         return y * denominator - numerator * x
 
-    return min(above, key=intercept), max(below, key=intercept)
+    upper_x, upper_y = min(above, key=intercept)
+    lower_x, lower_y = max(below, key=intercept)
+    return upper_y - lower_y, upper_x - lower_x
 
 
 def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
@@ -269,9 +264,7 @@ def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
     """
     rate = Fraction(0)
     while above and below:
-        (upper_x, upper_y), (lower_x, lower_y) = _tightest(above, below, rate)
-        rise = upper_y - lower_y
-        run = upper_x - lower_x
+        rise, run = _tightest(above, below, rate)
         if rise - rate * run >= 0:
             break
         if run >= 0:  # A larger rate would not widen the gap.
@@ -292,9 +285,7 @@ def _fastest(above: list[Point], below: list[Point]) -> Fraction | None:
     # This is the method of `_slowest`, started from above.
     rate = Fraction(last_y - first_y, last_x - first_x)
     while True:
-        (upper_x, upper_y), (lower_x, lower_y) = _tightest(above, below, rate)
-        rise = upper_y - lower_y
-        run = upper_x - lower_x
+        rise, run = _tightest(above, below, rate)
         if rise - rate * run >= 0:
             return rate
         rate = Fraction(rise, run)

@@ -17,6 +17,7 @@ from tracekit.base.statements import Link, code_of, facts_of
 from tracekit.base.words import shorten_within
 from tracekit.checks.consistency.history import BEFORE, READS_FROM, History
 from tracekit.checks.consistency.ladder import LINEARIZABLE
+from tracekit.checks.rules.witness import operation_at
 from tracekit.execution import Execution
 from tracekit.explain.why.sessions import SessionCertificate
 from tracekit.history.sessions import INITIAL, Sessions
@@ -92,12 +93,7 @@ def _find_anomaly(execution: Execution, checks: Sequence[CheckResult]) -> Violat
 
 def _find_calls(history: History, violation: Violation) -> dict[str, int]:
     """Returns the call that each event of a witness belongs to."""
-    operations = history.operations
-    calls = {}
-    for step in violation.events:
-        row = history.execution.trace.find(step.event)
-        calls[step.event] = int(np.argmax((operations.completion == row) | (operations.row == row)))
-    return calls
+    return {step.event: operation_at(history.execution, step.event) for step in violation.events}
 
 
 def _find_nearest_entries(sessions: Sessions, witness: list[int]) -> Int64:

@@ -34,7 +34,7 @@ from tracekit.report.html.bands import fault_rows
 from tracekit.report.times import Times
 from tracekit.trace.columns import Column, from_arrow
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 MAX_RECORDS = 12
 MAX_REPLICAS = 7
@@ -61,12 +61,12 @@ class ValueHistories:
         self.writes = operations.row[is_write]
         reads = operations.completion[~is_write & (operations.outcome == Outcome.OK)]
 
-        self.has_value = has_value = _is_filled(trace, "replica.value")
+        self.has_value = has_value = having(trace, "replica.value")
         self.is_digest = trace.named(STATE) & ~has_value
         is_set = execution.derive(history_of).model.name == "set"
-        self.is_unordered = is_set or bool(_is_filled(trace, "replica.unordered").any())
+        self.is_unordered = is_set or bool(having(trace, "replica.unordered").any())
         is_delivery = trace.named(DELIVER)
-        is_record = has_value | trace.named(RESET) | (is_delivery & _is_filled(trace, "value"))
+        is_record = has_value | trace.named(RESET) | (is_delivery & having(trace, "value"))
         if not has_value.any():
             is_record |= self.is_digest
         # Reads add nothing where the replicas record each change.
@@ -284,11 +284,6 @@ def _find_nearest(anchors: Int64, count: int) -> Int64:
     distance = np.abs(near[:, None] - anchors).min(axis=1)
     ranked = near[np.lexsort((distance, near > anchors.max()))]
     return np.sort(ranked[: max(MAX_RECORDS, len(anchors))])
-
-
-def _is_filled(trace: Trace, field: str) -> Bool:
-    column = trace.get(field)
-    return np.zeros(len(trace), np.bool_) if column is None else column.filled
 
 
 def _read_texts(

@@ -53,6 +53,7 @@ from tracekit.checks.consistency.linearizability.picture import operations_aroun
 from tracekit.checks.consistency.linearizability.readings import Judgement
 from tracekit.checks.consistency.missing_starts import BY_CLIENT_ORDER, judge_with_any_starts
 from tracekit.checks.consistency.subhistories import Subhistories, of_keys, single_key, split_by_key
+from tracekit.checks.rules.witness import operation_at
 from tracekit.execution import Budget, Execution, Interrupted, Options
 from tracekit.history.models import ANY, has_known_call, why_none
 from tracekit.history.models.responses import UNMAP_RESULTS
@@ -516,8 +517,7 @@ def _draw(
 
 def _find_culprit(history: History, violation: Violation) -> int:
     """The operation that a witness blames. `Broken.breaks` may be a later one."""
-    row = history.execution.trace.find(violation.events[-1].event)
-    return int(np.argmax((history.operations.completion == row) | (history.operations.row == row)))
+    return operation_at(history.execution, violation.events[-1].event)
 
 
 def _why_undecided(subhistories: Subhistories, key: int, stop: Undecided) -> Statement:
