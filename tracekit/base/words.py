@@ -52,6 +52,11 @@ def with_subjects(text: str, processes: Container[str]) -> str:
     return re.sub(r"(?:^|(?<=\. ))(\d+)(?=,? |'s )((?:, \S+)* and )?", subject, text)
 
 
+def family_of(check: str) -> str:
+    """The first part of a check's name: ``raft`` for ``raft.log-matching``."""
+    return check.partition(".")[0]
+
+
 def as_sentence(text: str) -> str:
     """Ends a statement with a full stop. Its start stays as it is, since that may be a name."""
     return text if text.endswith(".") else f"{text}."

@@ -11,6 +11,7 @@ from dataclasses import replace
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.verdicts.doubts import reads
 from tracekit.base.statements import facts_of
+from tracekit.base.words import family_of
 from tracekit.inputs.read.language.verbs import find_verb
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.provenance.accounts import Account, joint_uses
@@ -38,14 +39,18 @@ def hide_undecided(result: RunResult, unasked: Sequence[CheckResult]) -> RunResu
 
 def _select_hidden(result: RunResult, unasked: Sequence[CheckResult]) -> list[CheckResult]:
     """The undecided checks, and the measurements of their families if no rule there is decided."""
-    doubtful = {_family(check) for check in result.checks if check.verdict is Verdict.UNKNOWN}
+    doubtful = {
+        family_of(check.check) for check in result.checks if check.verdict is Verdict.UNKNOWN
+    }
     doubtful -= {
-        _family(check)
+        family_of(check.check)
         for check in result.checks
         if check.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
     }
     return [
-        check for check in unasked if check.verdict is Verdict.UNKNOWN or _family(check) in doubtful
+        check
+        for check in unasked
+        if check.verdict is Verdict.UNKNOWN or family_of(check.check) in doubtful
     ]
 
 
@@ -92,7 +97,3 @@ def _is_foreign(
 
 def _any_reads(checks: Sequence[CheckResult], fields: Collection[str]) -> bool:
     return any(reads(check.check, fields) for check in checks)
-
-
-def _family(check: CheckResult) -> str:
-    return check.check.partition(".")[0]

@@ -1,7 +1,7 @@
 """The labeled blocks and sentences that all of the terminal's findings share."""
 
 import re
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Sequence
 
 from tracekit.base.words import Style, clean, wrapped
 from tracekit.results import Verdict
@@ -27,6 +27,12 @@ def labelled_block(
     return "\n".join(
         f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines)
     )
+
+
+def beside(label: str, lines: Sequence[str], style: Style, role: str) -> str:
+    """Puts a label in a role's color before the first line, and indents the others to match."""
+    padding = " " * (LABEL - len(label))
+    return style(label.upper(), role) + padding + ("\n" + " " * LABEL).join(lines)
 
 
 def wrap_commands(text: str, width: int) -> list[str]:

@@ -12,7 +12,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import State
 from tracekit.analysis.verdicts.strength import OperationCount
 from tracekit.base.statements import facts_of
-from tracekit.base.words import count, duration, listed
+from tracekit.base.words import count, duration, family_of, listed
 from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import DURABILITY, examined
 from tracekit.results import CheckResult, Verdict
@@ -112,7 +112,7 @@ def describe_losses(result: RunResult) -> str:
 def _count_unchecked(result: RunResult) -> dict[str, int]:
     """For each protocol that holds in part, how many of its rules have no verdict to show."""
     judged = Counter(
-        _family(check.check)
+        family_of(check.check)
         for check in result.checks
         if check.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
         or (check.required and check.verdict is Verdict.UNKNOWN)
@@ -190,10 +190,10 @@ def what_holds(
     strongest = [name for name in checks if not any(name in implied(other) for other in checks)]
 
     def rank(name: str) -> tuple[bool, bool, str]:
-        return _family(name) not in FAMILIES, _family(name) in BACKGROUND, _family(name)
+        return family_of(name) not in FAMILIES, family_of(name) in BACKGROUND, family_of(name)
 
     phrases: list[str] = []
-    for family, group in groupby(sorted(strongest, key=rank), key=_family):
+    for family, group in groupby(sorted(strongest, key=rank), key=family_of):
         members = list(group)
         if family in FAMILIES:
             own = [_name_model(checks[name]) for name in members]
@@ -214,7 +214,7 @@ def what_holds(
             others = f"{count(unchecked[family], 'other rule')} not checked"
             size = "; ".join(filter(None, [size, others]))
         # A check that a stronger one implies is not named, but it may be what needs the skew.
-        if skew := _about_skew([check for check in held if _family(check.check) == family]):
+        if skew := _about_skew([check for check in held if family_of(check.check) == family]):
             size = ", ".join(filter(None, [size, skew]))
         if size and (skew or not (phrases and family in BACKGROUND)):
             own[-1] += f" ({size})"
@@ -259,7 +259,7 @@ def uncovered(result: RunResult) -> list[str]:
         for check in result.required
         if check.check == PROGRESS and check.verdict is Verdict.HOLDS and check.remark
     ]
-    if not any(_family(check.check) in ("raft", "snapshot") for check in result.required):
+    if not any(family_of(check.check) in ("raft", "snapshot") for check in result.required):
         return bases
     return [*bases, *describe_uncovered(result)]
 
@@ -302,7 +302,7 @@ def checked_part(check: CheckResult) -> CheckedPart | None:
 
 
 def _name_check(check: CheckResult) -> str:
-    if _family(check.check) == "rule":
+    if family_of(check.check) == "rule":
         return str(check.facts["rule"])
     part = checked_part(check)
     return part.name if part else CHECK_NAMES.get(check.check, check.check)
@@ -322,7 +322,3 @@ def _size(checks: Sequence[CheckResult]) -> str:
     return ", ".join(
         [units[unit] for unit in TELLING_UNITS if unit in units][:2] or list(units.values())[:2]
     )
-
-
-def _family(name: str) -> str:
-    return name.partition(".")[0]

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from tracekit.base.arrays import Rows, isin, ordinals
-from tracekit.base.words import Style, clean, plain
+from tracekit.base.words import Style, clean, plain, shorten
 from tracekit.execution import Execution
 from tracekit.order.messages.matching import Origin
 from tracekit.trace.schema import Kind
@@ -96,10 +96,7 @@ def _shorten_names(names: Sequence[str]) -> list[str]:
 
     Keeps their ends if their beginnings would be ambiguous.
     """
-    cut = [
-        name if len(name) <= MAX_NAME_LENGTH else f"{name[: MAX_NAME_LENGTH - 1]}…"
-        for name in names
-    ]
+    cut = [shorten(name, MAX_NAME_LENGTH) for name in names]
     if len(set(cut)) < len(set(names)):
         cut = [
             name if len(name) <= MAX_NAME_LENGTH else f"…{name[1 - MAX_NAME_LENGTH :]}"

@@ -4,7 +4,7 @@ import textwrap
 from collections.abc import Iterable, Sequence
 
 from tracekit.analysis.result import RunResult
-from tracekit.base.words import count, singular
+from tracekit.base.words import count, family_of, singular
 from tracekit.checks.consistency.ladder import RELATED, any_violated
 from tracekit.results import CheckResult, Verdict
 
@@ -37,7 +37,7 @@ def measured(result: RunResult, verbose: bool = False) -> list[tuple[str, str]]:
 
     Reasons are shortened unless `verbose`.
     """
-    facts = [(_family(c), c.remark) for c in result.checks if c.remark]
+    facts = [(family_of(c.check), c.remark) for c in result.checks if c.remark]
     facts += [*_ladder(result), *_undecided_reasons(result.checks, verbose)]
     for c in _off_the_ladder(result):
         number = count(c.violations_total, "violation") if c.violations_total else ""
@@ -45,7 +45,7 @@ def measured(result: RunResult, verbose: bool = False) -> list[tuple[str, str]]:
         detail = number or extent([c])
         facts.append(
             (
-                _family(c),
+                family_of(c.check),
                 f"{c.check.partition('.')[2]} {verdict}" + (f" ({detail})" if detail else ""),
             )
         )
@@ -107,13 +107,9 @@ def faults(result: RunResult) -> str:
     return ", ".join(filter(None, phrases))
 
 
-def _family(check: CheckResult) -> str:
-    return check.check.partition(".")[0]
-
-
 def _ladder(result: RunResult) -> list[tuple[str, str]]:
     """Which models hold and which fail, unless the only one is the required level of isolation."""
-    rungs = [_family(c) for c in result.checks if c.check in RELATED]
+    rungs = [family_of(c.check) for c in result.checks if c.check in RELATED]
     if not any_violated(result.checks) or rungs == ["isolation"]:
         return []
     return [("isolation" if "isolation" in rungs else "consistency", result.ladder)]
@@ -124,7 +120,7 @@ def _off_the_ladder(result: RunResult) -> list[CheckResult]:
 
     def on_ladder(c: CheckResult) -> bool:
         return c.implied_by is not None or (
-            c.check in RELATED and (bool(c) or _family(c) == "isolation")
+            c.check in RELATED and (bool(c) or family_of(c.check) == "isolation")
         )
 
     decided = [c for c in result.checks if c.verdict in (Verdict.HOLDS, Verdict.VIOLATED)]

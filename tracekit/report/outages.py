@@ -18,10 +18,11 @@ from tracekit.base.words import (
     count,
     duration_between,
     long_duration,
+    plain,
     time_of_day,
     wrapped,
 )
-from tracekit.report.finding import LABEL
+from tracekit.report.finding import LABEL, beside
 from tracekit.report.stall import describe_note, describe_quote
 from tracekit.results import Verdict
 
@@ -34,14 +35,11 @@ def describe_outages(result: RunResult, style: Style, width: int, brief: bool) -
     main = choose_main(shown)
     lines = []
     for outage in [main] if brief else shown:
-        first, *rest = wrapped(clean(state_outage(outage, shown)), width - LABEL)
+        own = wrapped(clean(state_outage(outage, shown)), width - LABEL)
         if outage is main and not brief:
-            rest += _tell(outage, result.stall, width - LABEL)
-        if _is_long(outage):
-            lines.append(style(HEADING, Verdict.UNKNOWN) + " " * (LABEL - len(HEADING)) + first)
-        else:
-            lines.append("NOTABLE".ljust(LABEL) + first)
-        lines += [" " * LABEL + line for line in rest]
+            own += _tell(outage, result.stall, width - LABEL)
+        label, color = (HEADING, style) if _is_long(outage) else ("NOTABLE", plain)
+        lines.append(beside(label, own, color, Verdict.UNKNOWN))
     if others := count_others(result.outages, 1 if brief else len(shown)):
         lines.append(" " * LABEL + others)
     return "\n".join(lines)

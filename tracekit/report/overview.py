@@ -72,26 +72,16 @@ def _axis(execution: Execution, columns: int) -> tuple[NDArray[np.int64], str, s
     """
     trace = execution.trace
     name = physical_clock(trace)
-    if column := trace.get(name):
-        return _bin(column, name, columns, seconds=True)
-    positions = Column(np.arange(len(trace), dtype=np.int64), None)
-    return _bin(positions, "file order", columns, seconds=False)
-
-
-def _bin(
-    column: Column, name: str, columns: int, *, seconds: bool
-) -> tuple[NDArray[np.int64], str, str]:
+    clock = trace.get(name)
+    column = clock or Column(np.arange(len(trace)))
     present = column.filled
     if not present.any():
-        return np.full(len(column), -1, np.int64), name, "no events"
+        return np.full(len(column), -1, np.int64), name if clock else "file order", "no events"
     low = int(column.array[present].min())
     high = int(column.array[present].max())
     share = (column.array.astype(np.float64) - low) / max(high - low, 1)
     bins = np.where(present, np.clip(share * columns, 0, columns - 1), -1).astype(np.int64)
-    if seconds:
-        return (
-            bins,
-            f"over {(high - low) / 1e9:,.3f} s",
-            f"{name} from {low / 1e9:,.3f} s to {high / 1e9:,.3f} s",
-        )
-    return bins, name, count(high - low + 1, "row")
+    if not clock:
+        return bins, "file order", count(len(trace), "row")
+    caption = f"{name} from {low / 1e9:,.3f} s to {high / 1e9:,.3f} s"
+    return bins, f"over {(high - low) / 1e9:,.3f} s", caption

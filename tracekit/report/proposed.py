@@ -6,7 +6,7 @@ from dataclasses import replace
 from tracekit.analysis.result import RunResult
 from tracekit.base.statements import facts_of
 from tracekit.base.words import Style, listed
-from tracekit.report.finding import LABEL
+from tracekit.report.finding import beside
 from tracekit.results import Verdict
 from tracekit.trace.provenance.accounts import ON_TEMPLATES, Account
 
@@ -53,8 +53,7 @@ def make_tentative(text: str, style: Style) -> str:
     """Relabels the verdicts in the terminal's text as what an accepted guess would give."""
 
     def relabel(match: re.Match[str]) -> str:
-        label = TENTATIVE[match[1]]
-        return style(label, Verdict.UNKNOWN) + " " * (LABEL - len(label))
+        return beside(TENTATIVE[match[1]], [], style, Verdict.UNKNOWN)
 
     return re.sub(r"(?m)^(VIOLATED|HOLDS) {2,}", relabel, text)
 

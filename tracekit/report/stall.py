@@ -9,7 +9,7 @@ from tracekit.analysis.stall import Note, Quote, Stall, State, choose_main, choo
 from tracekit.analysis.summary.model import Part
 from tracekit.base.words import Style, clean, listed, short_id, wrapped
 from tracekit.english.headers import shorten_line
-from tracekit.report.finding import LABEL
+from tracekit.report.finding import LABEL, beside
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
 lazy from tracekit.analysis.summary.layout import SCREEN, lay_out
@@ -31,15 +31,13 @@ def describe_progress(result: RunResult, style: Style, width: int, brief: bool) 
         stall = replace(stall, quotes=tuple(one for one in stall.quotes if one.role != "tester"))
     is_required = PROGRESS in result
     if brief:
-        first, *rest = wrapped(clean(f"{stall.summary} -v shows more."), width - LABEL)
+        lines = wrapped(clean(f"{stall.summary} -v shows more."), width - LABEL)
     else:
-        first, *rest = describe_stall(stall, width - LABEL, is_required)
-    label = LABELS[stall.state]
-    lines = [style(label, Verdict.UNKNOWN) + " " * (LABEL - len(label)) + first]
-    lines += [" " * LABEL + line for line in rest]
+        lines = describe_stall(stall, width - LABEL, is_required)
+    block = beside(LABELS[stall.state], lines, style, Verdict.UNKNOWN)
     if is_required and result[PROGRESS].violations:
-        lines.insert(0, f"{style('VIOLATED', Verdict.VIOLATED)}      {PROGRESS}")
-    return "\n".join(lines)
+        return f"{beside('VIOLATED', [PROGRESS], style, Verdict.VIOLATED)}\n{block}"
+    return block
 
 
 def describe_stall(stall: Stall, width: int, is_required: bool) -> list[str]:

@@ -17,6 +17,7 @@ from tracekit.checks.consistency import ladder
 from tracekit.report.accounts import assumptions_block
 from tracekit.report.finding import (
     LABEL,
+    beside,
     describe_test,
     labelled_block,
     sentences,
@@ -188,7 +189,7 @@ def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:
     unknown = [check for check in asked if check.verdict is Verdict.UNKNOWN]
     blocks = [
         "\n".join(head),
-        *_unknown_blocks(unknown, result, style, width),
+        *(unknown_blocks(unknown, result, style, width) if unknown else ()),
         _stall_block(result, style, width),
     ]
     return _with_logs("\n\n".join(filter(None, blocks)), result, width, verbose=False)
@@ -248,7 +249,7 @@ def explain(check: CheckResult, result: RunResult) -> str:
     elif violated:
         text = _violated_block(check, plain, WIDTH, 1)
     else:
-        (text,) = _unknown_blocks([check], result, plain, WIDTH)
+        (text,) = unknown_blocks([check], result, plain, WIDTH)
     return f"{text}\n\n{assumptions_block(result, False, WIDTH)}".rstrip()
 
 
@@ -282,7 +283,9 @@ def _text(
         *_finding_blocks(result, style, width, verbose, brief),
         _ids_block(result, width, verbose),
     ]
-    requests = [] if result.ids and not verbose else _waterfalls(result, width, style)
+    requests = []
+    if (verbose or not result.ids) and any(check.suspected for check in result.checks):
+        requests = waterfalls(result, width, style)
 
     if verbose:
         every_check = "\n".join(_line(check, style, width) for check in result.checks)
@@ -319,11 +322,13 @@ def _finding_blocks(
         blocks.append(_verdict_lines(result, style, width, with_sizes=True))
     unsafe = [check for check in violated if check.check != PROGRESS]
     blocks += _violated_blocks(unsafe, style, width, verbose, brief)
-    blocks += _unknown_blocks(unknown, result, style, width, verbose, brief and not violated)
+    if unknown:
+        is_brief = brief and not violated
+        blocks += unknown_blocks(unknown, result, style, width, verbose=verbose, brief=is_brief)
     is_aside = brief and bool(unsafe)
     progress = [
         _stall_block(result, style, width, is_aside),
-        _outage_block(result, style, width, is_aside),
+        describe_outages(result, style, width, is_aside) if result.outages else "",
     ]
     return [*blocks, "\n".join(filter(None, progress))]
 
@@ -342,36 +347,11 @@ def _ids_block(result: RunResult, width: int, verbose: bool) -> str:
     return f"{groups_block(result.ids, width, verbose)}\n{matches}".rstrip()
 
 
-def _unknown_blocks(
-    checks: Sequence[CheckResult],
-    result: RunResult,
-    style: Style,
-    width: int,
-    verbose: bool = False,
-    brief: bool = False,
-) -> list[str]:
-    if not checks:
-        return []
-    return unknown_blocks(checks, result, style, width, verbose=verbose, brief=brief)
-
-
-def _waterfalls(result: RunResult, width: int, style: Style) -> list[str]:
-    if not any(check.suspected for check in result.checks):
-        return []
-    return waterfalls(result, width, style)
-
-
 def _stall_block(result: RunResult, style: Style, width: int, brief: bool = False) -> str:
     """Where progress stopped."""
     if result.stall is None:
         return ""
     return describe_progress(result, style, width, brief)
-
-
-def _outage_block(result: RunResult, style: Style, width: int, brief: bool) -> str:
-    if not result.outages:
-        return ""
-    return describe_outages(result, style, width, brief)
 
 
 def _shortest_healthy(
@@ -540,16 +520,16 @@ def _measurements_block(result: RunResult, width: int) -> str:
 
 def _violated_block(check: CheckResult, style: Style, width: int, shown: int) -> str:
     reference = _reference(check)
-    head = f"{'VIOLATED':<{LABEL}}{check.check}"
-    gap = width - len(head) - len(reference)
-    suffix = f"{' ' * gap}{reference}" if gap >= 3 else ""
-    lines = [
-        f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}{suffix}"
-    ]
-    lines += [] if suffix else [" " * LABEL + line for line in wrapped(reference, width - LABEL)]
+    gap = width - LABEL - len(check.check) - len(reference)
+    head = [style(check.check, "name")]
+    if gap >= 3:
+        head[0] += " " * gap + reference
+    else:
+        head += wrapped(reference, width - LABEL)
     if check.later_than:
         later = f"later than {check.later_than}, and not known to follow from it"
-        lines += [" " * LABEL + line for line in wrapped(later, width - LABEL)]
+        head += wrapped(later, width - LABEL)
+    lines = beside("VIOLATED", head, style, Verdict.VIOLATED).split("\n")
     for violation in check.violations[:shown]:
         # It is enough to say once what was guessed.
         brief = violation if violation is check.violations[0] else replace(violation, guess="")
@@ -590,7 +570,7 @@ def _brief_violated_block(
     notes = [f"{check.violations_total:,} times"] if check.violations_total > 1 else []
     notes += [f"a consequence of {check.consequence_of}"] if check.consequence_of in shown else []
     notes += [f"later than {check.later_than}"] if check.later_than in shown else []
-    head = f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}"
+    head = beside("VIOLATED", [style(check.check, "name")], style, Verdict.VIOLATED)
     is_short = LABEL + len(check.check) + 3 + len(", ".join(notes)) <= width
     lines = (
         [f"{head}   {', '.join(notes)}".rstrip()]
@@ -636,12 +616,8 @@ def _line(check: CheckResult, style: Style, width: int) -> str:
     verdict = str(check.verdict)
     if check.verdict is Verdict.NOT_APPLICABLE:
         verdict = "measured" if check.remark else "no events"
-    label = style(verdict.upper(), check.verdict) + " " * (LABEL - len(verdict))
     facts = f"{clean(check.check):<34} {extent([check])}{role}   {check.seconds:.3f} s"
-    first, *rest = [facts] if LABEL + len(facts) <= width else wrapped(facts, width - LABEL)
-    rest += (
-        [style(line, "dim") for line in wrapped(clean(check.method), width - LABEL)]
-        if check.method
-        else []
-    )
-    return "\n".join([label + first, *(" " * LABEL + line for line in rest)])
+    lines = [facts] if LABEL + len(facts) <= width else wrapped(facts, width - LABEL)
+    if check.method:
+        lines += [style(line, "dim") for line in wrapped(clean(check.method), width - LABEL)]
+    return beside(verdict, lines, style, check.verdict)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from tracekit.analysis.result import RunResult
 from tracekit.base.statements import Statement, facts_of, plain_of
 from tracekit.base.words import Style, clean, count, listed, wrapped
-from tracekit.report.finding import LABEL, wrap_commands
+from tracekit.report.finding import beside, wrap_commands
 from tracekit.report.measurements import NOTHING_EXAMINED, extent
 from tracekit.report.next_steps import EXPLAIN, next_steps
 from tracekit.results import CheckResult, Verdict
@@ -80,8 +80,8 @@ def _reasons(check: CheckResult) -> tuple[str, ...]:
 
 def _heading(checks: Sequence[CheckResult], style: Style) -> str:
     size = extent(checks) if len(checks) == 1 else f"{len(checks)} rules"
-    label = style("UNKNOWN", Verdict.UNKNOWN) + " " * (LABEL - len("UNKNOWN"))
-    return f"{label}{style(clean(_title(checks)), 'name')}   {size}".rstrip()
+    title = f"{style(clean(_title(checks)), 'name')}   {size}".rstrip()
+    return beside("UNKNOWN", [title], style, Verdict.UNKNOWN)
 
 
 def _title(checks: Sequence[CheckResult]) -> str:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from enum import IntEnum
 from typing import Any
 
+from tracekit.base.words import family_of
 from tracekit.checks.consistency import ladder
 from tracekit.results import CheckResult
 
@@ -170,7 +171,7 @@ same thing."""
 
 def link(cause: CheckResult, effect: CheckResult) -> Link:
     """How closely any violation of one check is linked to the first violation of another."""
-    if family(cause.check) == family(effect.check) == "raft":
+    if family_of(cause.check) == family_of(effect.check) == "raft":
         return _link_in_raft(cause, effect)
     is_linked = _rests_on(effect.check, cause.check) and _is_same_instance(cause, effect)
     return Link.IF_EARLIER if is_linked else Link.NONE
@@ -182,15 +183,15 @@ def _rests_on(effect: str, cause: str) -> bool:
         return False
     if effect in FEEDS.get(cause, ()):
         return True
-    if family(cause) == "channel":
-        return family(effect) in NEED_CHANNELS
-    if family(cause) == family(effect):
+    if family_of(cause) == "channel":
+        return family_of(effect) in NEED_CHANNELS
+    if family_of(cause) == family_of(effect):
         return rank(cause) < rank(effect)
     # Across families, a protocol's guarantees carry the state machine and what clients see.
-    is_above = family(effect) == "smr" or is_of_clients(effect) or effect in GUARANTEES[-1]
+    is_above = family_of(effect) == "smr" or is_of_clients(effect) or effect in GUARANTEES[-1]
     is_guarantee = rank(cause)[0] > 0 and cause != "raft.commit-index-monotonic"
     return is_above and (
-        family(cause) in OF_STORAGE or (is_guarantee and rank(cause) <= rank(effect))
+        family_of(cause) in OF_STORAGE or (is_guarantee and rank(cause) <= rank(effect))
     )
 
 
@@ -210,21 +211,16 @@ def _group_of(facts: Facts) -> tuple[object, object]:
 
 
 def _is_same_instance(cause: CheckResult, effect: CheckResult) -> bool:
-    subject = SUBJECTS.get(family(cause.check), "")
+    subject = SUBJECTS.get(family_of(cause.check), "")
     wanted = effect.violations[0].facts.get(subject)
     return wanted is None or any(
         one.facts.get(subject) in (None, wanted) for one in cause.violations
     )
 
 
-def family(check: str) -> str:
-    """The first part of a check's name."""
-    return check.partition(".")[0]
-
-
 def is_of_clients(check: str) -> bool:
     """Whether a check judges only what clients saw."""
-    return family(check) in ladder.FAMILIES and check not in GUARANTEES[-1]
+    return family_of(check) in ladder.FAMILIES and check not in GUARANTEES[-1]
 
 
 def rank(check: str) -> tuple[int, int]:

@@ -14,10 +14,10 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.analysis.blame.links import Link, family, is_of_clients, link, rank
+from tracekit.analysis.blame.links import Link, is_of_clients, link, rank
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.locations import parse_event
-from tracekit.base.words import as_sentence
+from tracekit.base.words import as_sentence, family_of
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.tally import has_tally
 from tracekit.checks.rules.witness import clock_at
@@ -312,7 +312,7 @@ def _put_expected_first(
 ) -> list[int]:
     """Moves the models that precede the expected one behind it. A protocol's rules stay ahead."""
     end = next((at for at, k in enumerate(order) if results[k].check in expected), 0)
-    models = [k for k in order[:end] if family(results[k].check) in ladder.FAMILIES]
+    models = [k for k in order[:end] if family_of(results[k].check) in ladder.FAMILIES]
     rules = [k for k in order[:end] if k not in models]
     return [*rules, order[end], *models, *order[end + 1 :]]
 
@@ -348,7 +348,7 @@ def _link(cause: CheckResult, effect: CheckResult) -> Link:
     if cause is effect:
         return Link.NONE
     is_same_event = cause.violations[0].culprit == effect.violations[0].culprit
-    is_one_mistake = is_same_event and family(cause.check) == family(effect.check)
+    is_one_mistake = is_same_event and family_of(cause.check) == family_of(effect.check)
     return max(link(cause, effect), Link.IF_EARLIER if is_one_mistake else Link.NONE)
 
 
@@ -375,7 +375,7 @@ def _can_explain(cause: CheckResult, effect: CheckResult) -> bool:
         return False
     if cause.violations[0].culprit == effect.violations[0].culprit:
         return rank(cause.check) <= rank(effect.check)
-    families = family(cause.check), family(effect.check)
+    families = family_of(cause.check), family_of(effect.check)
     if "clock" in families:
         return families[0] == families[1]
     return not _is_at_end(cause) and not is_of_clients(cause.check)
@@ -394,7 +394,7 @@ def _with_assumption(
     found, such as too many Byzantine replicas, can break only the guarantees: each honest replica
     must still keep to the rules.
     """
-    if family(result.check) in OF_THE_RECORDING:
+    if family_of(result.check) in OF_THE_RECORDING:
         return result
     relevant = (*result.broken_assumptions, *(found if rank(result.check)[0] else ()), *declared)
     if not relevant:

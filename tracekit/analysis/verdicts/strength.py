@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
+from tracekit.base.words import family_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome, client_rows
 from tracekit.order.faults.fault_periods import fault_periods
@@ -58,13 +59,15 @@ class OperationCount:
 def count_rules(results: Iterable[CheckResult]) -> tuple[RuleCount, ...]:
     """Counts the rules of each protocol that has a required check."""
     required = [
-        result for result in results if result.required and _family(result.check) in PROTOCOLS
+        result for result in results if result.required and family_of(result.check) in PROTOCOLS
     ]
     if not required:
         return ()
-    totals = Counter(map(_family, check_names()))
-    held = Counter(_family(result.check) for result in required if result.verdict is Verdict.HOLDS)
-    families = sorted({_family(result.check) for result in required})
+    totals = Counter(map(family_of, check_names()))
+    held = Counter(
+        family_of(result.check) for result in required if result.verdict is Verdict.HOLDS
+    )
+    families = sorted({family_of(result.check) for result in required})
     return tuple(RuleCount(family, held[family], totals[family]) for family in families)
 
 
@@ -107,7 +110,7 @@ def _count_unchecked(
     execution: Execution, operations: Operations, results: Sequence[CheckResult]
 ) -> int:
     # A model or a rule of the user's own may know any call.
-    has_monitor = any(_family(result.check) == "monitor" for result in results)
+    has_monitor = any(family_of(result.check) == "monitor" for result in results)
     f = operations.f
     if f is None or execution.model_name or has_monitor:
         return 0
@@ -120,7 +123,3 @@ def _count_unchecked(
         last_row = np.maximum(operations.invoke, operations.completion)
         is_unknown &= ~steps.filled[operations.row] & ~steps.filled[last_row]
     return int(np.count_nonzero(is_unknown))
-
-
-def _family(name: str) -> str:
-    return name.partition(".")[0]

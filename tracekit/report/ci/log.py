@@ -10,7 +10,7 @@ from tracekit.base import shell
 from tracekit.base.words import Style, clean, count, wrapped
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.ci.outcome import Case, CheckedRun, Outcome, Status
-from tracekit.report.finding import LABEL, describe_test
+from tracekit.report.finding import LABEL, beside, describe_test
 from tracekit.report.headline import caveats, warn_of_stall
 from tracekit.report.terminal import (
     NO_VERDICT,
@@ -118,8 +118,7 @@ def _describe_notes(runs: Sequence[CheckedRun], style: Style, width: int) -> lis
     text, *others = notes
     if others:
         text += f"; -v shows {count(len(others), 'more note')}"
-    first, *rest = wrapped(clean(text), width - LABEL)
-    return [_labelled("notable", first, style), *(" " * LABEL + line for line in rest)]
+    return [beside("notable", wrapped(clean(text), width - LABEL), style, "notable")]
 
 
 def summarize(
@@ -269,4 +268,4 @@ def _next_steps(runs: Sequence[CheckedRun], verbose: bool, report: str | None) -
 
 
 def _labelled(label: str, text: str, style: Style) -> str:
-    return style(label.upper(), label) + " " * (LABEL - len(label)) + text
+    return beside(label, [text], style, label)

@@ -8,7 +8,7 @@ from tracekit.base.words import Style, clean, count, shorten, wrapped
 from tracekit.inputs.find.table_parts import natural_order
 from tracekit.report.ci.groups import RunGroup, count_statuses, name_runs
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status, list_statuses
-from tracekit.report.finding import LABEL
+from tracekit.report.finding import LABEL, beside
 from tracekit.report.headline import caveats
 from tracekit.trace.run import PROGRESS
 
@@ -77,8 +77,7 @@ def _locate_finding(run: CheckedRun) -> str:
 
 
 def _start_row(status: Status, number: int, digits: int, style: Style) -> str:
-    label = style(status.upper(), status) + " " * (LABEL - len(status))
-    return f"{label}{number:>{digits},}  "
+    return beside(status, [f"{number:>{digits},}  "], style, status)
 
 
 def _introduce(groups: Sequence[RunGroup], total: int) -> str:
