@@ -185,6 +185,15 @@ def running_argmax(values: NDArray[Any]) -> Int64:
     return np.maximum.accumulate(np.where(is_record, np.arange(len(values)), 0))
 
 
+def distances_to_nearest(values: Int64, centres: Int64) -> Int64:
+    """How far each value is from the nearest of some centers, which must ascend."""
+    following = np.searchsorted(centres, values)
+    after = centres[np.minimum(following, len(centres) - 1)]
+    before = centres[np.maximum(following - 1, 0)]
+    distances: Int64 = np.minimum(np.abs(after - values), np.abs(values - before))
+    return distances
+
+
 def mask_of(positions: NDArray[Any] | list[int], size: int) -> Bool:
     """Returns `size` flags, of which those at some positions are set."""
     mask = np.zeros(size, np.bool_)

@@ -31,6 +31,13 @@ def listed(names: Sequence[str], last: str = "and") -> str:
     return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} {last} {names[-1]}"
 
 
+def listed_few(names: Sequence[str], most: int = 3) -> str:
+    """``n1, n2, n3 and 5 more``. A single further name is listed instead of counted."""
+    if len(names) > most + 1:
+        names = [*names[:most], f"{len(names) - most:,} more"]
+    return listed(names)
+
+
 def both(names: Sequence[str]) -> str:
     """``n1 and n2``, or ``n1, at two different times,`` if the two names are the same."""
     if names[0] != names[1]:
@@ -90,13 +97,18 @@ def duration(ns: int) -> str:
     return f"{ns / size:,.0f} {unit}" if abs(ns) >= 1000 * size else f"{ns / size:.4g} {unit}"
 
 
+def rough_duration(ns: int, digits: int = 3) -> str:
+    """A `duration` with few significant digits."""
+    return duration(int(float(f"{ns:.{digits}g}")))
+
+
 def long_duration(ns: int) -> str:
     """A time with three significant digits, in a unit of up to a day: ``31.2 s``, ``19.8 h``."""
     for unit, seconds in (("days", 86_400), ("h", 3_600), ("min", 60)):
         number = float(f"{ns / seconds / 1e9:.3g}")
         if number >= 3:
             return f"{number:,g} {unit}"
-    return duration(int(float(f"{ns:.3g}")))
+    return rough_duration(ns)
 
 
 def duration_between(least_ns: int, most_ns: int) -> str:

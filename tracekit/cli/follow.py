@@ -26,7 +26,7 @@ from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall
 from tracekit.base.memory import BASE
-from tracekit.base.words import clean, count, listed, plain, wrapped
+from tracekit.base.words import clean, count, listed_few, plain, wrapped
 from tracekit.cli.delivery import Delivery
 from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
@@ -218,7 +218,7 @@ def describe_status(status: Status, *, is_proposed: bool = False) -> str:
     if status.stall:
         clauses.append("the run is stuck" if status.stall.is_stuck else "the run may be stuck")
     if status.missing:
-        clauses.append(f"waiting for {_some(status.missing)}")
+        clauses.append(f"waiting for {listed_few(status.missing)}")
     if status.silent:
         clauses.append(_describe_silence(status))
     return "; ".join(clauses)
@@ -229,7 +229,7 @@ def _describe_silence(status: Status) -> str:
     names = sorted(status.silent, key=lambda name: -status.holding_back.get(name, 0))
     is_one = len(names) == 1
     seconds = min(status.silent.values())
-    silence = f"{_some(names)} {'has' if is_one else 'have'} been silent for {seconds:,.0f} s"
+    silence = f"{listed_few(names)} {'has' if is_one else 'have'} been silent for {seconds:,.0f} s"
 
     waiting = status.holding_back.get(names[0])
     if not waiting:
@@ -237,12 +237,6 @@ def _describe_silence(status: Status) -> str:
     verb = "is" if waiting == 1 else "are"
     awaited = "it" if is_one else names[0]
     return f"{silence}, and {count(waiting, 'event')} {verb} waiting for {awaited}"
-
-
-def _some(names: Sequence[str]) -> str:
-    if len(names) > 3:
-        names = [*names[:3], f"{len(names) - 3} more"]
-    return listed(list(names))
 
 
 def _known_to(baseline: Baseline | None, names: Sequence[str]) -> Callable[[Violation], bool]:

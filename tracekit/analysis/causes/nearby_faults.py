@@ -3,7 +3,7 @@
 from tracekit.analysis.causes.calls import time_at
 from tracekit.analysis.causes.disturbances import STATES, Disturbances
 from tracekit.base.arrays import unique
-from tracekit.base.words import duration, listed
+from tracekit.base.words import listed, rough_duration
 from tracekit.execution import Execution
 from tracekit.order.faults.episodes import Episode
 from tracekit.order.physical_clocks.shared_clock import compare_clocks
@@ -54,7 +54,7 @@ class NearbyFaults:
         if not self.earlier:
             return []
         episode = min(self.earlier, key=self._measure_since_end)
-        gap = _round_duration(self._measure_since_end(episode))
+        gap = rough_duration(self._measure_since_end(episode))
         until = "" if episode.end == episode.start else ", until"
         return [
             (
@@ -68,7 +68,7 @@ class NearbyFaults:
         if not self.later or self.measure(self.later[0].start, limit) < 0:
             return []
         episode = self.later[0]
-        gap = _round_duration(self.measure(self.row, episode.start))
+        gap = rough_duration(self.measure(self.row, episode.start))
         return [
             (
                 episode.start,
@@ -81,7 +81,7 @@ class NearbyFaults:
         state = _describe_state(episode, self.process)
         if episode.end is None or episode.end == episode.start:
             return state
-        return f"{state} for {_round_duration(self.measure(episode.start, episode.end))}"
+        return f"{state} for {rough_duration(self.measure(episode.start, episode.end))}"
 
     def measure(self, first: int, last: int) -> int:
         """Returns the nanoseconds from one row to another."""
@@ -90,10 +90,6 @@ class NearbyFaults:
     def _measure_since_end(self, episode: Episode) -> int:
         assert episode.end is not None, "the fault is over"
         return self.measure(episode.end, self.row)
-
-
-def _round_duration(ns: int) -> str:
-    return duration(int(float(f"{ns:.3g}")))
 
 
 def _share_clock(execution: Execution, rows: list[int]) -> bool:

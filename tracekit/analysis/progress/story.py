@@ -14,7 +14,7 @@ from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.progress.overdue import MIN_ROUNDS, Overdue
 from tracekit.analysis.stall import Note, Stall, State
 from tracekit.base.arrays import Bool, isin
-from tracekit.base.words import count, duration, with_subjects
+from tracekit.base.words import count, rough_duration, with_subjects
 from tracekit.checks.rules.work import NO_EVENT, OPEN
 from tracekit.english.activity import CAMPAIGNS, IN_VAIN, RECEIVES, TIMER
 from tracekit.trace.provenance.accounts import DRAFTED, NEAR_MISS, Account
@@ -225,9 +225,4 @@ def _state_wait(overdue: Overdue) -> str:
 
 
 def _state_length(length: int, overdue: Overdue) -> str:
-    return rough_duration(length) if overdue.is_timed else count(length, overdue.log.unit)
-
-
-def rough_duration(ns: int) -> str:
-    """A time with two significant digits."""
-    return duration(int(float(f"{ns:.2g}")))
+    return rough_duration(length, 2) if overdue.is_timed else count(length, overdue.log.unit)

@@ -7,10 +7,10 @@ from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic, shows_work
 from tracekit.analysis.progress.lines.quotes import MAX_REPEATED, NEARBY, quote
 from tracekit.analysis.progress.overdue import TIMES_SLOW
-from tracekit.analysis.progress.story import as_notes, rough_duration
+from tracekit.analysis.progress.story import as_notes
 from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.analysis.summary.panics import MAX_DUMP, find_blocked
-from tracekit.base.words import count, with_subjects
+from tracekit.base.words import count, rough_duration, with_subjects
 from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import MIN_RETRIES, chronology_of
 from tracekit.english.activity import TESTER_FAULT
@@ -128,7 +128,7 @@ def find_churn(logs: Logs) -> Stall | None:
 
     if stretch.times is not None and order.time is not None:
         reigns = np.diff(order.time[elected], append=stretch.times[-1])
-        period = rough_duration(int(reigns.sum()))
+        period = rough_duration(int(reigns.sum()), 2)
     else:
         reigns = np.diff(log.locate(elected), append=log.length)
         period = count(int(reigns.sum()), log.unit)

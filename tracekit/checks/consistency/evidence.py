@@ -16,7 +16,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, order_by
 from tracekit.base.immutable import immutable_value
-from tracekit.base.words import count, listed
+from tracekit.base.words import count, listed_few
 from tracekit.checks.consistency.history import BEFORE, READS_FROM, History, Tie
 from tracekit.checks.rules.fields import has_text
 from tracekit.checks.rules.witness import operation_at
@@ -118,12 +118,6 @@ def _with_failed_bars(
         bars.append({**bar, "skipped": 0, "point": None, "wrong": False})
     bars.sort(key=lambda bar: BEGINNING if bar["start"] is None else bar["start"])
     return {**picture, "operations": bars, "total": picture["total"] + len(failed)}
-
-
-def _some(texts: list[str]) -> str:
-    if len(texts) <= MAX_ADDED + 1:
-        return listed(texts)
-    return listed([*texts[:MAX_ADDED], f"{len(texts) - MAX_ADDED:,} more"])
 
 
 class _Response:
@@ -359,7 +353,7 @@ class _Response:
             return None
         if not lost:
             return None
-        which = f"{count(len(lost), 'acknowledged append')}: {_some([value for _, value in lost])}"
+        which = f"{count(len(lost), 'acknowledged append')}: {listed_few([value for _, value in lost], MAX_ADDED)}"
         rule = "A read must return every append that finished before it started."
         sentence = f"{self.history.did(self.culprit)}, which lacks {which}. {rule}"
         return _Evidence(tuple(one for one, _ in lost[:MAX_ADDED]), sentence, replaces=True)

@@ -12,7 +12,7 @@ import numpy as np
 
 from tracekit.base.arrays import order_by
 from tracekit.base.immutable import amend
-from tracekit.base.words import count
+from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
 from tracekit.history.level_names import own_name
@@ -271,5 +271,4 @@ def _describe_violations(results: list[CheckResult]) -> str:
 
 
 def _names(names: Iterable[str]) -> str:
-    *rest, last = [name.partition(".")[2] for name in names]
-    return f"{', '.join(rest)} and {last}" if rest else last
+    return listed([name.partition(".")[2] for name in names])

@@ -24,7 +24,7 @@ from tracekit.base.arrays import (
     unique,
 )
 from tracekit.base.immutable import immutable
-from tracekit.base.words import listed
+from tracekit.base.words import listed_few
 from tracekit.checks.consistency.history import History, history_of
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions, Calls
 from tracekit.history.operations import NEVER, Outcome
@@ -76,8 +76,7 @@ class Subhistories:
 
     def listed(self, keys: Iterable[int]) -> str:
         """Names some keys: ``a, b and 3 more``."""
-        names = [self.name(key) for key in keys]
-        return listed(names if len(names) <= 5 else [*names[:4], f"{len(names) - 4} more"])
+        return listed_few([self.name(key) for key in keys], 4)
 
     def having(self, chosen: Any) -> Bool:
         """Shape (keys,): which keys have any of the chosen entries."""

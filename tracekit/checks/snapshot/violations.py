@@ -8,7 +8,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
-from tracekit.base.words import listed
+from tracekit.base.words import listed_few
 from tracekit.checks.rules.answers import answer, unless
 from tracekit.checks.rules.rule import Finding, every
 from tracekit.checks.snapshot.amounts import Amounts
@@ -176,7 +176,4 @@ def snapshot_name(s: Snapshots, snapshot: int) -> int | str:
 
 def name_messages(names: Sequence[str]) -> str:
     """Names a few messages: ``message 7``, or ``messages 7, 8, 9 and 3 more``."""
-    if len(names) < 4:
-        noun = "message" if len(names) == 1 else "messages"
-        return f"{noun} {listed(names)}"
-    return f"messages {', '.join(names[:3])} and {len(names) - 3} more"
+    return f"{'message' if len(names) == 1 else 'messages'} {listed_few(names)}"

@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.analysis.result import RunResult
-from tracekit.base.arrays import Rows, order_by
+from tracekit.base.arrays import distances_to_nearest, order_by
 from tracekit.execution import Execution
 from tracekit.report.html.article import Article
 from tracekit.report.html.packing import plain
@@ -43,7 +43,8 @@ def explanations(
         if article.check.required and violation.culprit
     ]
     culprit_rows = [row for row in culprits if row is not None]
-    rows = _nearest(execution.operations.row, culprit_rows or [0])
+    rows = execution.operations.row
+    rows = rows[order_by(distances_to_nearest(rows, np.sort(culprit_rows or [0])))]
 
     packed = []
     for row, why in explain(execution, result, rows[:MAX_OPERATIONS].tolist()).items():
@@ -61,14 +62,3 @@ def explanations(
             }
         )
     return packed
-
-
-def _nearest(rows: Rows, centres: Sequence[int]) -> Rows:
-    """Sorts rows by their distance from the nearest center."""
-    ordered = np.sort(centres)
-    after = np.minimum(np.searchsorted(ordered, rows), len(ordered) - 1)
-    distance = np.minimum(
-        np.abs(rows - ordered[after]), np.abs(rows - ordered[np.maximum(after - 1, 0)])
-    )
-    nearest: Rows = rows[order_by(distance.astype(np.int64))]
-    return nearest

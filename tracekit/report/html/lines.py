@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 lazy import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, distances_to_nearest, isin, order_by, unique
 from tracekit.base.arrow_functions import call_function
 from tracekit.base.words import count, listed
 from tracekit.execution import Execution
@@ -121,7 +121,9 @@ class OriginalLines:
         if not groups and columns.part:
             groups = [whole.position[columns.part.stretches].sum(axis=1) // 2]
         places = np.arange(len(self.merged.anchor))
-        distances = [_weigh_distances(places, unique(self.locate(group))) for group in groups]
+        centres = [unique(self.locate(group)) for group in groups]
+        # Weighing by the number of centers gives each group the same room.
+        distances = [distances_to_nearest(places, own) * len(own) for own in centres]
         return order_by(np.minimum.reduce(distances)) if distances else places
 
     def _scan(self, places: Int64) -> Iterator[tuple[Int64, pa.Array]]:
@@ -216,18 +218,6 @@ class OriginalLines:
         for file in self.files:
             if file.unlisted and self.choice == "all":
                 yield f"The logs are too long to list the last {count(file.unlisted, 'unused line')} of {file.name}."
-
-
-def _weigh_distances(places: Int64, centres: Int64) -> Int64:
-    """The distance to the nearest center, times the number of centers.
-
-    Each group thus gets the same room.
-    """
-    following = np.searchsorted(centres, places)
-    after = centres[np.minimum(following, len(centres) - 1)]
-    before = centres[np.maximum(following - 1, 0)]
-    distances: Int64 = np.minimum(np.abs(after - places), np.abs(places - before))
-    return distances * len(centres)
 
 
 def _cut_long_lines(texts: pa.Array) -> pa.Array:

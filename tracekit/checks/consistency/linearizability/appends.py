@@ -24,6 +24,7 @@ from tracekit.base.arrays import (
     concat,
     factorize,
     inverse_permutation,
+    max_by_group,
     min_by_group,
     order_by,
     unique,
@@ -179,12 +180,8 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
 
     # A chain's zone lies between its first end and its last start.
     roots = np.flatnonzero(root == np.arange(len(root)))
-    first_end = end.copy()
-    last_start = start.copy()
-    np.minimum.at(first_end, root, end)
-    np.maximum.at(last_start, root, start)
-    first_end = first_end[roots]
-    last_start = last_start[roots]
+    first_end = min_by_group(root, end, len(root), NEVER)[roots]
+    last_start = max_by_group(root, start, len(root), BEGINNING - 1)[roots]
 
     # The initial value comes first. At equal times, forward zones come after backward ones.
     is_recorded = entry[roots] >= 0

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
-from tracekit.base.words import listed, shorten, shorten_apart
+from tracekit.base.words import listed_few, shorten, shorten_apart
 from tracekit.checks.consistency.convergence.printed_values import (
     Phrase,
     Value,
@@ -94,10 +94,7 @@ def _describe_order(first: Sequence[Value], second: Sequence[Value], names: Name
 
 def name_some(values: Collection[Value]) -> str:
     """Lists a few values, and counts the others."""
-    texts = sorted(map(_brief, values))
-    if len(texts) > MAX_NAMED + 1:
-        texts[MAX_NAMED:] = [f"{len(texts) - MAX_NAMED:,} more"]
-    return listed(texts)
+    return listed_few(sorted(map(_brief, values)), MAX_NAMED)
 
 
 def _brief(value: Value) -> str:

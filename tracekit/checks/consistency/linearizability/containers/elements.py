@@ -7,9 +7,9 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, order_by, running_argmax
 from tracekit.base.immutable import immutable
-from tracekit.base.words import listed
+from tracekit.base.words import listed_few
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by, keeps_orders
 from tracekit.checks.consistency.history import BEFORE
 from tracekit.checks.consistency.subhistories import Subhistories
@@ -295,8 +295,7 @@ def find_cover(elements: Elements, members: Int64, low: int, high: int) -> list[
     order = order_by(inside)
     inside = inside[order]
     outside = outside[order]
-    farthest = np.maximum.accumulate(outside)
-    best = np.maximum.accumulate(np.where(outside == farthest, np.arange(len(order)), 0))
+    best = running_argmax(outside)
     picked: list[int] = []
     reach = low + 1
     while True:
@@ -342,10 +341,7 @@ def describe_blocked(
 
     names = [elements.name(v) for v in covering]
     there = "was in it the whole time" if len(names) == 1 else "kept it occupied the whole time"
-    text = (
-        f"{what} {listed(names if len(names) <= 4 else [*names[:3], f'{len(names) - 3} more'])} "
-        f"{there}."
-    )
+    text = f"{what} {listed_few(names)} {there}."
     return broken_by(
         elements.subhistories,
         anomaly,
@@ -392,18 +388,13 @@ def _describe_wrongly_empty(elements: Elements, key: int, entry: int) -> Broken:
     else:
         text = (
             f"{opening} {len(names)} elements had been inserted and never removed: "
-            f"{list_elements(names)}."
+            f"{listed_few(names)}."
         )
 
     proofs = [(int(elements.insert[element]), elements.entered_by(element)) for element in lost[:3]]
     core = {operation for proof in proofs for operation in proof} | {entry}
     facts = {"elements": names[:100]}
     return broken_by(subhistories, "empty-while-occupied", text, core, breaks=entry, facts=facts)
-
-
-def list_elements(names: list[str]) -> str:
-    """Lists up to four elements, or else three and the number of the others."""
-    return listed(names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"])
 
 
 def findings_of(

@@ -5,6 +5,7 @@ import itertools
 import numpy as np
 
 from tracekit.base.arrays import Int32, Int64, concat, order_by, unique
+from tracekit.base.words import listed_few
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by
 from tracekit.checks.consistency.history import BEFORE
 from tracekit.checks.consistency.linearizability.containers.elements import (
@@ -13,7 +14,6 @@ from tracekit.checks.consistency.linearizability.containers.elements import (
     check_empty_responses,
     find_cover,
     findings_of,
-    list_elements,
 )
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.linearizability import containers as layout
@@ -126,7 +126,7 @@ def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Bro
     names = [elements.name(element) for element in covering]
     text = (
         f"LIFO order is violated in {subhistories.name(int(elements.key[members[0]]))}. "
-        f"{list_elements(names)} were in it together, but none can have been at the bottom: "
+        f"{listed_few(names)} were in it together, but none can have been at the bottom: "
         f"{'; '.join(reasons[:4])}."
     )
     facts = {"elements": names[:100]}
