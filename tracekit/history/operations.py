@@ -13,12 +13,12 @@ from tracekit.base.arrays import (
     Bool,
     Int64,
     concat,
-    difference,
     factorize,
     isin,
     mask_of,
     min_by_group,
     order_by,
+    running_max_by_group,
     starts_run,
     unique,
 )
@@ -569,14 +569,7 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
     p = process[order]
     b = begun[order]
     a = answered[order]
-
-    # Any overlap also shows between neighbors, so the loop visits only the processes where it does.
-    neighbour = np.zeros(n, np.bool_)
-    neighbour[1:] = (p[1:] == p[:-1]) & (a[:-1] > b[1:])
-    for code in unique(p[neighbour]):
-        low, high = np.searchsorted(p, [code, code + 1])
-        latest = np.maximum.accumulate(a[low:high])
-        overlaps[order[low + 1 : high]] = latest[:-1] > b[low + 1 : high]
+    overlaps[order[1:]] = (p[1:] == p[:-1]) & (running_max_by_group(p, a)[:-1] > b[1:])
     return overlaps
 
 
@@ -604,19 +597,11 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
     process = process[order]
     begun = begun[order]
     finished = finished[order]
-
-    # Any contradiction also shows between neighbors, so the loop visits only the clients where it
-    # does.
-    same_client = process[1:] == process[:-1]
-    begins_early = begun[1:] < finished[:-1] - min(slack, 0)
-    clients = unique(process[1:][same_client & begins_early])
-    if len(clients):
-        clients = difference(clients, operations.process[overlapping(trace, operations)])
-    for code in clients:
-        low, high = np.searchsorted(process, [code, code + 1])
-        latest = np.maximum.accumulate(finished[low:high])[:-1]
-        own = begun[low + 1 : high]
-        early[order[low + 1 : high]] = (own < latest - slack) & (own != BEGINNING)
+    latest = running_max_by_group(process, finished)[:-1]
+    is_early = (begun[1:] + slack < latest) & (begun[1:] != BEGINNING)
+    early[order[1:]] = is_early & (process[1:] == process[:-1])
+    if early.any():
+        early &= ~isin(operations.process, operations.process[overlapping(trace, operations)])
     return early
 
 

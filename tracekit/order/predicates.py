@@ -318,12 +318,10 @@ def _conjunctive(scope: Scope, condition: Condition, conjunctions: list[Conjunct
 
 def _inside(scope: Scope, conjunction: Conjunction) -> Conjunction:
     """Restricts a conjunction to the states within the scope."""
-    restricted = {}
-    for p, truth in conjunction.items():
-        inside = np.zeros(len(truth), np.bool_)
-        part = slice(int(scope.low.counts[p]), int(scope.high.counts[p]) + 1)
-        inside[part] = truth[part]
-        restricted[p] = inside
+    restricted = {p: truth.copy() for p, truth in conjunction.items()}
+    for p, truth in restricted.items():
+        truth[: scope.low.counts[p]] = False
+        truth[scope.high.counts[p] + 1 :] = False
     return restricted
 
 

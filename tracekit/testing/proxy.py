@@ -6,6 +6,7 @@ import sys
 from annotationlib import Format
 from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future
+from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 from typing import Any
@@ -149,28 +150,19 @@ def _skips_replies(target: Any) -> bool:
     )
 
 
+@dataclass(eq=False, repr=False)
 class Method:
     """A recorded method.
 
     If it returns an awaitable or a future, the operation ends when that does.
     """
 
-    def __init__(
-        self,
-        function: Callable[..., Any],
-        f: str,
-        journal: Journal,
-        client: str | None,
-        *,
-        store: str = "",
-        noreply: bool = False,
-    ) -> None:
-        self.function = function
-        self.f = f
-        self.journal = journal
-        self.client = client
-        self.store = store
-        self.noreply = noreply
+    function: Callable[..., Any]
+    f: str
+    journal: Journal
+    client: str | None
+    store: str = ""
+    noreply: bool = False
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         place = place_of(sys._getframe(1))

@@ -15,7 +15,7 @@ import pytest
 from benchmarks.transactions import Workload
 from tests.checks.isolation.histories import WORKLOADS, compare, drawn
 from tracekit.checks.consistency.causal import past
-from tracekit.checks.isolation import strong, tables, weak
+from tracekit.checks.isolation import strong, weak
 from tracekit.checks.isolation.dictionary import NIL, encode
 from tracekit.checks.isolation.transactions import MicroOps
 from tracekit.checks.isolation.versions import Versions
@@ -146,9 +146,7 @@ def test_a_string_parsed_in_pieces_equals_the_whole(monkeypatch: pytest.MonkeyPa
     assert [*map(parse, texts)] == expected
 
 
-@pytest.mark.parametrize("counted_from", [0, 10**9])
-def test_tables_are_sorted_stably(counted_from: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tables, "MIN_COUNTED", counted_from)
+def test_tables_are_sorted_stably() -> None:
     random = np.random.default_rng(1)
     for low, high in ((0, 1), (0, 5), (-1, 5), (0, 10**6)):
         txn = np.sort(random.integers(0, 9, 40))

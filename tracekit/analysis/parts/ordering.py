@@ -22,6 +22,7 @@ from tracekit.base.arrays import (
     isin,
     min_by_group,
     order_by,
+    running_max_by_group,
 )
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
@@ -75,8 +76,7 @@ def moments(trace: Trace, times: Int64, highest: Int64) -> Int64:
     process = trace.process[rows].astype(np.int64)
     own = np.maximum(times[rows], highest[process])
     if ((own[1:] < own[:-1]) & (process[1:] == process[:-1])).any():
-        distinct, rank = np.unique(own, return_inverse=True)
-        own = distinct[np.maximum.accumulate(process * len(trace) + rank) - process * len(trace)]
+        own = running_max_by_group(process, own)
     moment = np.empty(len(trace), np.int64)
     moment[rows] = highest[process] = own  # Of several assignments to a cell, the last one stays.
     return moment

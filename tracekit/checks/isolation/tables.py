@@ -11,13 +11,10 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
-from tracekit.checks.consistency.digraph import adjacency
 from tracekit.checks.rules.facts import Facts
 
 Ints = NDArray[Any]
 """Integers, which usually have 32 bits."""
-MIN_COUNTED = 100_000
-"""A counting sort needs a compiled kernel, so it pays only for more rows than this."""
 
 
 @immutable
@@ -56,16 +53,8 @@ class Relation(Facts):
             columns.pop()
         if not columns:
             return self
-        order = _order_by_column(columns[0]) if len(columns) == 1 else order_by(*columns)
+        order = order_by(*columns)
         return self[order] if (order[1:] < order[:-1]).any() else self
-
-
-def _order_by_column(column: Ints) -> Int64:
-    """Like `order_by`, but with a counting sort where that is faster."""
-    if len(column) <= MIN_COUNTED or column.min() < 0 or column.max() > len(column):
-        return order_by(column)
-    _, order = adjacency(int(column.max()) + 1, column, np.arange(len(column), dtype=np.int32))
-    return order.astype(np.int64)
 
 
 def paired(high: Ints, low: Ints, width: int) -> Int64:

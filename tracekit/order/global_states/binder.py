@@ -249,10 +249,7 @@ class Binder:
         column = self.column(field)
         rows = self.order.program.of_process(process)
         present = column.filled[rows]
-        if len(rows):
-            latest = np.maximum.accumulate(np.where(present, np.arange(len(rows)), -1))
-        else:
-            latest = rows
+        latest = np.maximum.accumulate(np.where(present, np.arange(len(rows)), -1))
         known = np.concatenate([[False], latest >= 0])
         latest_rows = rows[np.maximum(latest, 0)]
         if self._has_digits(field):

@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import concat
 from tracekit.base.immutable import immutable
 
 Truth = NDArray[np.bool_]
@@ -142,9 +143,7 @@ def _of_all(parts: Sequence[Condition]) -> Iterator[tuple[int, Truth]]:
 
 def changed(states: NDArray[Any]) -> Truth:
     """Which states differ from the previous one. The first does not."""
-    changed = np.zeros(len(states), np.bool_)
-    changed[1:] = states[1:] != states[:-1]
-    return changed
+    return concat(False, states[1:] != states[:-1])
 
 
 def changes(condition: Condition) -> Mapping[int, Truth]:

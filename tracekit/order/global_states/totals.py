@@ -18,7 +18,15 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, concat, inverse_permutation, mask_of, order_by, unique
+from tracekit.base.arrays import (
+    Int64,
+    concat,
+    concat_integers,
+    inverse_permutation,
+    mask_of,
+    order_by,
+    unique,
+)
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
@@ -255,11 +263,8 @@ def _of_relevant_events(scope: Scope, levels: Levels) -> _Network | Statement:
 
 def _weights(relevant: RelevantEvents, levels: Levels) -> Int64:
     """The weight of each relevant event."""
-    none = np.empty(0, np.int64)
-    added = [
-        np.diff(levels[p][at]) if p in levels else none for p, at in enumerate(relevant.states)
-    ]
-    return np.concatenate([none, *added])
+    states = enumerate(relevant.states)
+    return concat_integers(np.diff(levels[p][at]) for p, at in states if p in levels)
 
 
 def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | Statement | None:
