@@ -61,3 +61,9 @@ def test_sorting_and_lookups_agree_with_python_lists(keys: list[Any]) -> None:
         distinct, codes = sets.factorize(keys[0])
         assert distinct.tolist() == sorted({*first}) and distinct[codes].tolist() == first
         assert sets.isin(keys[0], keys[-1][1:]).tolist() == [value in last[1:] for value in first]
+
+
+def test_positions_are_split_by_label_and_sorted_by_rank() -> None:
+    parts = sets.split_by_label(np.array([7, -1, 7, 7]), np.array([1, 0, 0, 1]))
+    assert [(label, at.tolist()) for label, at in parts.items()] == [(-1, [1]), (7, [2, 0, 3])]
+    assert sets.split_by_label(np.empty(0, np.int64)) == {}

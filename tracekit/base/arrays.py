@@ -228,6 +228,13 @@ def ordinals(groups: NDArray[Any], *ranks: NDArray[Any]) -> Int64:
     return numbers
 
 
+def split_by_label(labels: NDArray[Any], *ranks: NDArray[Any]) -> dict[int, Int64]:
+    """Returns the positions of each label, by their ranks and then in order. The labels ascend."""
+    order = order_by(labels, *ranks)
+    starts = np.flatnonzero(starts_run(labels[order]))
+    return dict(zip(labels[order[starts]].tolist(), np.split(order, starts)[1:], strict=True))
+
+
 def starts_run(*columns: NDArray[Any]) -> Bool:
     """Which rows differ from the one before in any column. The first row does."""
     is_start = np.zeros(len(columns[0]), np.bool_)

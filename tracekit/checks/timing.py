@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, isin, max_by_group, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clock_reading, count, duration
@@ -97,9 +97,8 @@ class Delays(Channels):
     @cached_property
     def last_seen(self) -> Int64:
         """Shape (processes,): the largest reading of each process's events."""
-        last = np.full(len(self.trace.processes), NO_READING)
-        np.maximum.at(last, self.trace.process[self.timed], self.time[self.timed])
-        return last
+        process = self.trace.process[self.timed]
+        return max_by_group(process, self.time[self.timed], len(self.trace.processes), NO_READING)
 
     def too_long(self, sent: Int64, until: Int64, sender: Codes, receiver: Codes) -> Bool:
         """Which intervals exceed the declared bound by more than skew explains.

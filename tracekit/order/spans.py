@@ -55,11 +55,7 @@ class Family:
     @cached_property
     def keys(self) -> tuple[Int64, Int64]:
         """The distinct (trace, id) pairs in ascending order, and the index of each span's pair."""
-        distinct, key = factorize(self._key(self.id))
-        return distinct, key
-
-    def _key(self, ids: Int64) -> Int64:
-        return self.trace * (int(self.id.max(initial=0)) + 1) + ids
+        return factorize(self.trace * (int(self.id.max(initial=0)) + 1) + self.id)
 
     def find(self, trace: Int64, ids: Int64) -> Int64:
         """The span with each id, or -1.

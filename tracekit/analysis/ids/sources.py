@@ -14,7 +14,7 @@ from tracekit.analysis.ids.converted import describe_dropped
 from tracekit.analysis.ids.journal import Journal, LogCells, ServiceLog, is_in_order
 from tracekit.analysis.ids.per import Per, append_pairs, parse_per, spell_key
 from tracekit.analysis.ids.tables import OpenLog, is_plain_parquet, open_parquet_log, open_text_log
-from tracekit.base.arrays import Int64, combine_codes, order_by, unique
+from tracekit.base.arrays import Int64, combine_codes, order_by, split_by_label, unique
 from tracekit.base.spelling import letters_of
 from tracekit.checks.rules.fields import numbers_or
 from tracekit.inputs.find.process_names import name_files
@@ -131,7 +131,7 @@ def _split_by_writer(file: _File, times: Int64) -> Iterator[ServiceLog]:
         writer[:] = 0
     ends_together = is_in_order(times)
 
-    for own in _partition(kept, writer[kept]):
+    for own in map(kept.take, split_by_label(writer[kept]).values()):
         rows = file.rows if len(own) == len(table) else file.rows.take(own)
         yield ServiceLog(
             writer=names[writer[own[0]]],
@@ -205,7 +205,8 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
     span_ids = _texts(trace, "span.id")
     parent_ids = _texts(trace, "span.parent")
 
-    for own in _partition(rows, combine_codes(writers.codes, sources.codes + 1)[rows]):
+    logs = split_by_label(combine_codes(writers.codes, sources.codes + 1)[rows])
+    for own in map(rows.take, logs.values()):
         source = sources.codes[own[0]]
         file = sources.distinct[source].as_py() if source >= 0 else Path(trace.path or "trace").name
         parents = pc.index_in(parent_ids.take(own), span_ids.take(own), skip_nulls=True)
@@ -273,8 +274,3 @@ def _values(trace: Trace, name: str) -> Values:
 def _texts(trace: Trace, name: str) -> pa.Array:
     values = _values(trace, name)
     return values.distinct.cast(TEXT).take(pa.array(values.codes, mask=values.codes < 0))
-
-
-def _partition(rows: Int64, codes: Int64) -> list[Int64]:
-    order = order_by(codes)
-    return np.split(rows[order], np.flatnonzero(np.diff(codes[order])) + 1) if len(rows) else []

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, split_by_label, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.clock.logical import CountingClocks
 from tracekit.checks.rules.rule import Finding, together
@@ -88,8 +88,7 @@ def _rows_by_run(clocks: CountingClocks) -> list[Int64]:
         len(unique(run[starts[clocks.clock[starts] <= FIRST_STAMP]])) == times_started[0]
     )
     stamped = np.flatnonzero(isin(trace.process, processes))
-    rows = stamped[order_by(run[stamped])]
-    runs = np.split(rows, np.flatnonzero(np.diff(run[rows])) + 1)
+    runs = [stamped[at] for at in split_by_label(run[stamped]).values()]
     if not has_beginning or _overlap_in_time(trace, runs) or _crosses_runs(clocks, run).any():
         return []
     return runs

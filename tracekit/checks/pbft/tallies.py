@@ -14,7 +14,7 @@ from itertools import product
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, max_by_group, unique
+from tracekit.base.arrays import Bool, Int64, isin, max_by_group, split_by_label, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -223,8 +223,7 @@ def _match(p: Pbft, steps: Messages, votes: Messages) -> tuple[Int64, Int64, Boo
 def _by_fields(messages: Messages) -> Iterator[tuple[Int64, set[str]]]:
     """Yields the rows of the messages that have the same fields, and those fields."""
     sort = 4 * (messages.view >= 0) + 2 * (messages.sequence >= 0) + (messages.digest >= 0)
-    for one in unique(sort):
-        rows = np.flatnonzero(sort == one)
+    for rows in split_by_label(sort).values():
         yield rows, {field for field in MATCH if messages.columns[field][rows[0]] >= 0}
 
 

@@ -16,7 +16,7 @@ from itertools import pairwise
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, concat, factorize, isin, split_by_label
 from tracekit.checks.raft.groups import GROUP, Group, groups_of
 from tracekit.checks.raft.lives import CLUSTER, MEMBERS
 from tracekit.checks.raft.state import MESSAGES
@@ -79,7 +79,7 @@ class Batch:
 
     def split(self, labels: Int64) -> list[Batch]:
         """One batch for each label. `labels` has one for each group."""
-        return [self._select(chosen) for chosen in _positions_by_label(labels)]
+        return [self._select(chosen) for chosen in split_by_label(labels).values()]
 
     def take_each(self, chosen: Int64) -> list[Batch]:
         """One batch for each of some of its groups."""
@@ -163,9 +163,8 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
     widths = np.full(len(groups), len(trace.processes))
     if "vclock" not in trace:
         widths = sections.count_distinct(trace.process[rows])
-    batches = [
-        batch for alike in _positions_by_label(sort) for batch in _cut_to_size(alike, sizes, widths)
-    ]
+    sorts = split_by_label(sort).values()
+    batches = [batch for alike in sorts for batch in _cut_to_size(alike, sizes, widths)]
 
     # The columns are read once, since reading a packed one takes as long for a few rows as for all.
     in_batches = trace.select(
@@ -240,11 +239,6 @@ def _has_message_id(trace: Trace) -> Bool:
         return np.zeros(len(trace), np.bool_)
     has_id = ids.filled & trace.is_kind(Kind.SEND, Kind.RECEIVE)
     return has_id if ids.texts is None else has_id & (ids.array != ids.code(""))
-
-
-def _positions_by_label(labels: Int64) -> list[Int64]:
-    order = order_by(labels)
-    return np.split(order, 1 + np.flatnonzero(np.diff(labels[order])))
 
 
 def _cut_to_size(numbers: Int64, sizes: Int64, widths: Int64) -> list[Int64]:

@@ -16,7 +16,8 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import shorten
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.rules.facts import Facts, expand_ranges
-from tracekit.trace.columns import Column, numbers_of
+from tracekit.checks.rules.fields import strings_in
+from tracekit.trace.columns import numbers_of
 
 DIGESTS = "raft.entry_digests"
 APPLY_VERB = ("smr.machine", "smr.index", "smr.command")
@@ -37,7 +38,7 @@ def applied_commands(raft: ServerStates) -> Commands:
     _, index_field, command_field = _fields_of_applying(raft)
     index = raft.numbers(index_field)
     applied = raft.trace.get(command_field)
-    stored = _digests(raft)
+    stored = strings_in(raft.trace, DIGESTS)
     command = np.full(len(index), -1, raft.narrow)
     if stored is not None and applied is not None and applied.texts is not None:
         codes = _positions_in(stored.texts, applied.texts)
@@ -106,7 +107,7 @@ def _find_misplaced(raft: ServerStates, applied: _InGroup, stored: _InGroup) -> 
 
 def _stored_commands(raft: ServerStates) -> Commands:
     lists = raft.trace.lists(DIGESTS)
-    digests = _digests(raft)
+    digests = strings_in(raft.trace, DIGESTS)
     assert lists is not None and digests is not None, "an applied command is among them"
     start = raft.numbers("raft.log_from")
     writes = np.flatnonzero(start >= 1)
@@ -115,13 +116,6 @@ def _stored_commands(raft: ServerStates) -> Commands:
     at = writes[which]
     index = start[at] + item - begin[which]
     return Commands(at, raft.process[at], index, digests.array[item])[digests.filled[item]]
-
-
-def _digests(raft: ServerStates) -> Column | None:
-    lists = raft.trace.lists(DIGESTS)
-    if lists is None or not isinstance(lists.items, Column) or lists.items.texts is None:
-        return None
-    return lists.items
 
 
 def _fields_of_applying(raft: ServerStates) -> tuple[str, str, str]:

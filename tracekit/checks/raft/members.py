@@ -43,9 +43,8 @@ from tracekit.base.words import listed
 from tracekit.checks.raft.logs import Logs
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer
 from tracekit.checks.rules.facts import Facts
-from tracekit.checks.rules.fields import is_recorded
+from tracekit.checks.rules.fields import is_recorded, strings_in
 from tracekit.kernels.replication.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
-from tracekit.trace.columns import Column
 
 
 class Configuration(NamedTuple):
@@ -298,14 +297,9 @@ class Members:
     def listed(self) -> ConfigurationEntries:
         """Every configuration that an event lists among the entries that it writes."""
         logs = self.logs
-        column = self.raft.trace.lists("raft.entry_configurations")
-        texts = (
-            column.items.texts if column is not None and isinstance(column.items, Column) else None
-        )
-        codes = [
-            self._code(self._parse(text or "")) or -1
-            for text in (texts.to_pylist() if texts is not None else ())
-        ]
+        column = strings_in(self.raft.trace, "raft.entry_configurations")
+        texts = [] if column is None or column.texts is None else column.texts.to_pylist()
+        codes = [self._code(self._parse(text or "")) or -1 for text in texts]
         code = np.array([*codes, -1])[logs.configurations]
 
         # The entries of all log changes are stored end to end. An entry's offset among them gives

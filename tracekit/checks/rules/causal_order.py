@@ -14,11 +14,9 @@ What a message follows is a prefix of each sender's messages. So it is enough to
 receiver and each such prefix, the last delivery in it.
 """
 
-from collections.abc import Iterator
-
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by, running_argmax
+from tracekit.base.arrays import Int64, running_argmax, split_by_label
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.facts import Facts
 from tracekit.order.happens_before import HappensBefore
@@ -56,26 +54,16 @@ def find_awaited(order: HappensBefore, deliveries: Deliveries, due: Deliveries) 
     awaited = np.full(len(deliveries), -1)
     process = order.trace.process
     index = order.program.index
-    due_by_receiver = dict(
-        _groups(due.receiver, order_by(due.receiver, process[due.send], index[due.send]))
-    )
-    for receiver, own in _groups(deliveries.receiver, order_by(deliveries.receiver)):
+    due_by_receiver = split_by_label(due.receiver, process[due.send], index[due.send])
+    for receiver, own in split_by_label(deliveries.receiver).items():
         expected = due_by_receiver.get(receiver, own[:0])
         sends = deliveries.send[own]
         known = order.frontiers(sends)
         known[np.arange(len(own)), process[sends]] -= 1  # A message does not wait for itself.
-        for sender, messages in _groups(
-            process[due.send[expected]].astype(np.int64), np.arange(len(expected))
-        ):
+        for sender, messages in split_by_label(process[due.send[expected]]).items():
             messages = expected[messages]
             earlier = np.searchsorted(index[due.send[messages]], known[:, sender])
             last = messages[running_argmax(due.position[messages])][earlier - 1]
             is_early = (earlier > 0) & (due.position[last] > deliveries.position[own])
             awaited[own[is_early]] = last[is_early]
     return awaited
-
-
-def _groups(keys: Int64, order: Int64) -> Iterator[tuple[int, Int64]]:
-    """Splits an order that sorts some keys into the stretch of each key."""
-    for stretch in np.split(order, np.flatnonzero(np.diff(keys[order])) + 1) if len(order) else ():
-        yield int(keys[stretch[0]]), stretch

@@ -11,7 +11,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.trace.building.assemble import describe, fits
-from tracekit.trace.columns import Column
+from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields
 
@@ -79,3 +79,10 @@ def has_text(column: Column | None, size: int, is_wanted: Callable[[str], bool])
     by_code = np.array([*map(is_wanted, column.texts.to_pylist()), False])
     wanted: Bool = by_code[column.array] & column.filled
     return wanted
+
+
+def strings_in(trace: Trace, name: str) -> Column | None:
+    """The strings of a field, or the members of all its lists. None if there are no strings."""
+    column = trace.columns.get(name)
+    cells = column.items if isinstance(column, ListColumn) else column
+    return cells if isinstance(cells, Column) and cells.texts is not None else None

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, isin, mask_of
+from tracekit.base.arrays import Bool, distances_to_nearest, isin, mask_of
 from tracekit.checks.isolation.transactions import F
 from tracekit.checks.isolation.versions import Versions
 from tracekit.execution import Execution
@@ -44,15 +44,13 @@ def _surroundings(pinned: Bool, among: Bool) -> Iterator[Bool]:
     """Those of some events that are near a pinned one, for a radius that doubles."""
     rows = np.flatnonzero(among | pinned)
     marks = np.flatnonzero(pinned[rows])
-    positions = np.arange(len(rows))
-    following = np.searchsorted(marks, positions)
-    bounded = np.concatenate([[-2 * len(rows)], marks, [3 * len(rows)]])
-    distance = np.minimum(positions - bounded[following], bounded[following + 1] - positions)
+    if not len(marks):
+        return
+    distance = distances_to_nearest(np.arange(len(rows)), marks)
     radius = FIRST_RADIUS
     most = min(len(rows) - 1, MAX_SHARE * len(pinned))
-    while len(marks) and np.count_nonzero(near := distance <= radius) <= most:
-        kept = mask_of(rows[near], len(pinned))
-        yield kept
+    while np.count_nonzero(near := distance <= radius) <= most:
+        yield mask_of(rows[near], len(pinned))
         radius *= 2
 
 

@@ -30,7 +30,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int32, Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Int32, Int64, factorize, isin, mask_of, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import worded
 from tracekit.base.words import count
@@ -230,8 +230,7 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     # recorded events. If A's events have the components 1, 4 and 6, a component of 5 becomes 2.
     # The extra column is for the join's Lamport timestamp.
     vectors = np.zeros((join_count, processes + 1), np.int32)
-    in_chain = np.zeros(n, np.bool_)
-    in_chain[chain] = True
+    in_chain = mask_of(chain, n)
     known_counts = _surely_known(trace, program, chain, present & ~in_chain, own)
     loops.join_rows(
         chain, starts, known_from, offsets, values, known_counts, np.flatnonzero(is_join), vectors
@@ -239,9 +238,7 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     joins = chain[is_join]
     vectors[np.arange(join_count), trace.process[joins]] = program.index[joins] + 1
 
-    joined = np.zeros(n, np.bool_)
-    joined[joins] = True
-    join_starts, _, last_join = program.last_of(trace.process, joined)
+    join_starts, _, last_join = program.last_of(trace.process, mask_of(joins, n))
     sources, source_starts = _edges(trace, program, joins, last_join, vectors)
 
     # The rest shows how the clocks count: from which number, and at which events.

@@ -6,6 +6,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, concat, isin
 from tracekit.checks.raft.logs.entry_terms import Writes, has_unclear_repeats, with_terms
 from tracekit.checks.raft.logs.recording import MAX_INDEX, Recording, cap
 from tracekit.checks.raft.state import ServerStates
+from tracekit.checks.rules.facts import expand_ranges
 from tracekit.kernels.replication.raft import ANY, IN_SNAPSHOT
 from tracekit.trace.columns import Column, ListColumn
 
@@ -152,7 +153,6 @@ def _copy_lists(
     """Copies the items of each row's list into `out`, starting at that row's `begin`."""
     if lists is None or not isinstance(lists.items, Column):
         return
-    within = np.arange(int(counts.sum())) - np.repeat(np.cumsum(counts) - counts, counts)
-    source = np.repeat(lists.bounds[rows], counts) + within
+    _, source = expand_ranges(lists.bounds[rows], lists.bounds[rows] + counts)
     values = np.where(lists.items.filled[source], lists.items.array[source].astype(np.int64), -1)
-    out[np.repeat(begin, counts) + within] = np.maximum(values, -1)
+    out[expand_ranges(begin, begin + counts)[1]] = np.maximum(values, -1)

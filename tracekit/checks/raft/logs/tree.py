@@ -39,6 +39,7 @@ from tracekit.checks.raft.logs.recording import Recording
 from tracekit.checks.raft.rewrites import find_step_ends
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.fields import strings_in
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.replication.raft import (
     AGREES,
@@ -59,7 +60,6 @@ from tracekit.kernels.replication.raft import (
     TAKEN_FOR,
     TERM,
 )
-from tracekit.trace.columns import Column
 
 SHORT = -2
 """Returned instead of an entry if the log ends before the index."""
@@ -201,11 +201,9 @@ class EntryTree:
 
     def digest(self, entry: int | np.integer[Any]) -> str | None:
         """The digest of an entry's command, or None if it is not recorded."""
-        column = self.raft.trace.lists("raft.entry_digests")
+        digests = strings_in(self.raft.trace, "raft.entry_digests")
         code = int(self.nodes[entry, DIGEST])
-        if code >= 0 and column and isinstance(column.items, Column):
-            return column.items.text(code)
-        return None
+        return digests.text(code) if code >= 0 and digests else None
 
     @cached_property
     def all(self) -> Entries:

@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, order_by, running_argmax
+from tracekit.base.arrays import Bool, Int32, Int64, order_by, running_argmax, split_by_label
 from tracekit.base.immutable import immutable
 from tracekit.base.words import listed_few
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by, keeps_orders
@@ -264,13 +264,8 @@ def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:
 def by_key(subhistories: Subhistories, at: Int32 | Int64, rank: Int64) -> dict[int, Int64]:
     """For each key, the operations that have a position, sorted by position and rank."""
     placed = np.flatnonzero(at >= 0)
-    placed = placed[order_by(subhistories.key[placed], at[placed], rank[placed])]
-    parts = np.split(placed, np.flatnonzero(np.diff(subhistories.key[placed])) + 1)
-    return {
-        int(subhistories.key[part[0]]): subhistories.actions.operation[part]
-        for part in parts
-        if len(part)
-    }
+    parts = split_by_label(subhistories.key[placed], at[placed], rank[placed])
+    return {key: subhistories.actions.operation[placed[part]] for key, part in parts.items()}
 
 
 def next_possibly_empty(elements: Elements) -> Int32:
