@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, concat, isin, order_by, starts_run, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.atomic_commit.knowledge import (
@@ -325,8 +325,7 @@ def _each_transaction(
     """
     lamport = transactions.execution.happens_before.lamport(transactions.rows[decisions.at])
     order = order_by(decisions.txn, answers, lamport)
-    is_first_of_transaction = np.diff(decisions.txn[order], prepend=-1) != 0
-    worst = order[is_first_of_transaction]
+    worst = order[starts_run(decisions.txn[order])]
     unclear = worst[answers[worst] == MAYBE]
     return every(
         decisions[worst],

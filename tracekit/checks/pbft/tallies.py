@@ -14,7 +14,7 @@ from itertools import product
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, max_by_group, split_by_label, unique
+from tracekit.base.arrays import Bool, Int64, isin, mask_of, max_by_group, split_by_label, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -94,7 +94,7 @@ def judge_pre_prepares(p: Pbft, steps: Messages) -> Answers:
     """Whether each backup had a pre-prepare. It is YES wherever the lines would not show one."""
     proposals = p.lines("pbft.pre_prepare") + p.proposals
     step, row, is_guessed = _match(p, steps, proposals)
-    had_one = _mark(steps, step[proposals.at[row] < steps.at[step]])
+    had_one = mask_of(step[proposals.at[row] < steps.at[step]], len(steps))
     signed = proposals[proposals.signer >= 0]
     knows_primary = (steps.view >= 0) & steps.among(signed, "view")
     is_backup = p.shows(p.receipts("pbft.pre_prepare"))[steps.process]
@@ -133,7 +133,7 @@ def _judge_own_votes(
     votes = p.lines(name)
     own = votes[votes.signer == votes.process]
     step, row, is_guessed = _match(p, steps, own)
-    is_logged = _mark(steps, step)
+    is_logged = mask_of(step, len(steps))
     logs_own = p.records_in_run(lambda run: run.named(name) & ~run.kind(Kind.RECEIVE))
     if logs_own.any():
         may_be_unlogged = (~logs_own | p.shows(p.kind(Kind.CRASH, Kind.RESTART)))[steps.process]
@@ -162,7 +162,7 @@ def tally_votes(
     votes = p.lines(name)
     step, row, by_turn = _match(p, steps, votes)
     # A replica without any commit for a request may have fetched it from others.
-    is_comparable = _mark(steps, step)
+    is_comparable = mask_of(step, len(steps))
     is_counted = votes.at[row] < steps.at[step]
     if primary is not None:
         is_comparable = isin(steps.process, steps.process[step])
@@ -179,7 +179,9 @@ def tally_votes(
     is_proven &= is_comparable & ~by_turn & _logs_all(p, name)[steps.process]
     has_quorum &= p.receipts(name).any()
     answers = answer(has_quorum, known=has_quorum | is_proven)
-    return Tally(name, steps, votes, step, answers, by_turn | _mark(steps, step[votes.signer < 0]))
+    return Tally(
+        name, steps, votes, step, answers, by_turn | mask_of(step[votes.signer < 0], len(steps))
+    )
 
 
 def _count_signers(votes: Messages, step: Int64, steps: int) -> Int64:
@@ -225,10 +227,6 @@ def _by_fields(messages: Messages) -> Iterator[tuple[Int64, set[str]]]:
     sort = 4 * (messages.view >= 0) + 2 * (messages.sequence >= 0) + (messages.digest >= 0)
     for rows in split_by_label(sort).values():
         yield rows, {field for field in MATCH if messages.columns[field][rows[0]] >= 0}
-
-
-def _mark(steps: Messages, rows: Int64) -> Bool:
-    return np.bincount(rows, minlength=len(steps)) > 0
 
 
 def _logs_all(p: Pbft, name: str) -> Bool:

@@ -23,7 +23,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, isin, starts_run, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -170,8 +170,7 @@ class Machines(Timeline):
         It is -1 at a replica's first step, at a restart, and after one that states no index.
         """
         steps = self.steps
-        has_previous = np.zeros(len(steps), np.bool_)
-        has_previous[1:] = steps.replica[1:] == steps.replica[:-1]
+        has_previous = ~starts_run(steps.replica)
         return np.where(has_previous & ~steps.restart, np.roll(steps.index, 1), -1)
 
     @property

@@ -11,7 +11,7 @@ written, it is placed right before the first such read.
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by, unique
+from tracekit.base.arrays import Bool, Int64, order_by, split_by_label, unique
 from tracekit.base.statements import Link, Statement
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by
 from tracekit.checks.consistency.subhistories import Subhistories
@@ -37,13 +37,10 @@ def decide(subhistories: Subhistories) -> Findings:
 
     number = column.array[completion].astype(np.int64)
     known = (completion >= 0) & column.filled[completion]
-    by_key = order_by(subhistories.key)
-    bounds = np.searchsorted(subhistories.key[by_key], np.arange(len(subhistories) + 1))
     broken: dict[int, Broken] = {}
     orders: dict[int, Int64] = {}
     declined: set[int] = set()
-    for key in keys:
-        entries = by_key[bounds[key] : bounds[key + 1]]
+    for key, entries in split_by_label(subhistories.key).items():
         key_operations = subhistories.actions.operation[entries]
         outcome = _judge_key(subhistories, entries, number[key_operations], known[key_operations])
         if outcome is None:
