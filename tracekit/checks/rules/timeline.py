@@ -490,6 +490,22 @@ class Timeline:
             ),
         )
 
+    def partly_recorded(self, events: Bool, column: str) -> tuple[Statement, ...]:
+        """Returns a reason not to pass if some of these events lack a column that others have.
+
+        A rule that groups events by that column would overlook them.
+        """
+        present = self.present(column)
+        lacking = np.flatnonzero(events & ~present)
+        anywhere = self.trace.whole.columns.get(column)
+        if not len(lacking) or not (
+            present.any() or (anywhere is not None and anywhere.filled.any())
+        ):
+            return ()
+        return (
+            Statement(Why.FIELD_MISSING, f"{column} is missing at {self.event(int(lacking[0]))}"),
+        )
+
     def starts_with(self, *names: str) -> Bool:
         """Shape (names,): the processes whose log begins with a start event, like ``raft.init``.
 
