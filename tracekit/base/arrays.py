@@ -185,6 +185,15 @@ def running_argmax(values: NDArray[Any]) -> Int64:
     return np.maximum.accumulate(np.where(is_record, np.arange(len(values)), 0))
 
 
+def distances_to_nearest(values: Int64, centres: Int64) -> Int64:
+    """How far each value is from the nearest of some centers, which must ascend."""
+    following = np.searchsorted(centres, values)
+    after = centres[np.minimum(following, len(centres) - 1)]
+    before = centres[np.maximum(following - 1, 0)]
+    distances: Int64 = np.minimum(np.abs(after - values), np.abs(values - before))
+    return distances
+
+
 def mask_of(positions: NDArray[Any] | list[int], size: int) -> Bool:
     """Returns `size` flags, of which those at some positions are set."""
     mask = np.zeros(size, np.bool_)
@@ -217,6 +226,13 @@ def ordinals(groups: NDArray[Any], *ranks: NDArray[Any]) -> Int64:
     numbers = np.empty(len(order), np.int64)
     numbers[order] = np.arange(len(order)) - np.searchsorted(ordered, ordered)
     return numbers
+
+
+def split_by_label(labels: NDArray[Any], *ranks: NDArray[Any]) -> dict[int, Int64]:
+    """Returns the positions of each label, by their ranks and then in order. The labels ascend."""
+    order = order_by(labels, *ranks)
+    starts = np.flatnonzero(starts_run(labels[order]))
+    return dict(zip(labels[order[starts]].tolist(), np.split(order, starts)[1:], strict=True))
 
 
 def starts_run(*columns: NDArray[Any]) -> Bool:

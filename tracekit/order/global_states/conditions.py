@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import concat
 from tracekit.base.immutable import immutable
 
 Truth = NDArray[np.bool_]
@@ -84,18 +85,22 @@ class Sum:
 
 @immutable
 class Pair:
-    """Compares fields of two processes. See `related`."""
+    """Compares fields of two processes. See `related`.
+
+    Because of missing values, a negation is not the comparison with the opposite operator.
+    """
 
     first: int
     second: int
     left: States
     right: States
     operator: str
+    is_negated: bool
 
     def holds(self, counts: Counts) -> bool:
         left = self.left.at(counts[self.first])
         right = self.right.at(counts[self.second])
-        return bool(related(left, right, self.operator)[0])
+        return bool(related(left, right, self.operator)[0]) != self.is_negated
 
     def changes(self) -> Iterator[tuple[int, Truth]]:
         for process, states in ((self.first, self.left), (self.second, self.right)):
@@ -128,20 +133,7 @@ class Some:
         return _of_all(self.parts)
 
 
-@immutable
-class Never:
-    """The negation of a `Pair`. Because of missing values, this is not itself a comparison."""
-
-    part: Pair
-
-    def holds(self, counts: Counts) -> bool:
-        return not self.part.holds(counts)
-
-    def changes(self) -> Iterator[tuple[int, Truth]]:
-        return self.part.changes()
-
-
-Condition = Local | Number | Sum | Pair | All | Some | Never
+Condition = Local | Number | Sum | Pair | All | Some
 
 
 def _of_all(parts: Sequence[Condition]) -> Iterator[tuple[int, Truth]]:
@@ -151,9 +143,7 @@ def _of_all(parts: Sequence[Condition]) -> Iterator[tuple[int, Truth]]:
 
 def changed(states: NDArray[Any]) -> Truth:
     """Which states differ from the previous one. The first does not."""
-    changed = np.zeros(len(states), np.bool_)
-    changed[1:] = states[1:] != states[:-1]
-    return changed
+    return concat(False, states[1:] != states[:-1])
 
 
 def changes(condition: Condition) -> Mapping[int, Truth]:

@@ -7,9 +7,9 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int32, Int64, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, order_by, running_argmax, split_by_label
 from tracekit.base.immutable import immutable
-from tracekit.base.words import listed
+from tracekit.base.words import listed_few
 from tracekit.checks.consistency.findings import Broken, Findings, broken_by, keeps_orders
 from tracekit.checks.consistency.history import BEFORE
 from tracekit.checks.consistency.subhistories import Subhistories
@@ -264,13 +264,8 @@ def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:
 def by_key(subhistories: Subhistories, at: Int32 | Int64, rank: Int64) -> dict[int, Int64]:
     """For each key, the operations that have a position, sorted by position and rank."""
     placed = np.flatnonzero(at >= 0)
-    placed = placed[order_by(subhistories.key[placed], at[placed], rank[placed])]
-    parts = np.split(placed, np.flatnonzero(np.diff(subhistories.key[placed])) + 1)
-    return {
-        int(subhistories.key[part[0]]): subhistories.actions.operation[part]
-        for part in parts
-        if len(part)
-    }
+    parts = split_by_label(subhistories.key[placed], at[placed], rank[placed])
+    return {key: subhistories.actions.operation[placed[part]] for key, part in parts.items()}
 
 
 def next_possibly_empty(elements: Elements) -> Int32:
@@ -295,8 +290,7 @@ def find_cover(elements: Elements, members: Int64, low: int, high: int) -> list[
     order = order_by(inside)
     inside = inside[order]
     outside = outside[order]
-    farthest = np.maximum.accumulate(outside)
-    best = np.maximum.accumulate(np.where(outside == farthest, np.arange(len(order)), 0))
+    best = running_argmax(outside)
     picked: list[int] = []
     reach = low + 1
     while True:
@@ -342,10 +336,7 @@ def describe_blocked(
 
     names = [elements.name(v) for v in covering]
     there = "was in it the whole time" if len(names) == 1 else "kept it occupied the whole time"
-    text = (
-        f"{what} {listed(names if len(names) <= 4 else [*names[:3], f'{len(names) - 3} more'])} "
-        f"{there}."
-    )
+    text = f"{what} {listed_few(names)} {there}."
     return broken_by(
         elements.subhistories,
         anomaly,
@@ -392,18 +383,13 @@ def _describe_wrongly_empty(elements: Elements, key: int, entry: int) -> Broken:
     else:
         text = (
             f"{opening} {len(names)} elements had been inserted and never removed: "
-            f"{list_elements(names)}."
+            f"{listed_few(names)}."
         )
 
     proofs = [(int(elements.insert[element]), elements.entered_by(element)) for element in lost[:3]]
     core = {operation for proof in proofs for operation in proof} | {entry}
     facts = {"elements": names[:100]}
     return broken_by(subhistories, "empty-while-occupied", text, core, breaks=entry, facts=facts)
-
-
-def list_elements(names: list[str]) -> str:
-    """Lists up to four elements, or else three and the number of the others."""
-    return listed(names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"])
 
 
 def findings_of(
