@@ -13,12 +13,12 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.consistency.convergence.final_reads import find_final
 from tracekit.checks.consistency.history import History, history_of, transactional
-from tracekit.checks.isolation.dictionary import NIL, Dictionary
-from tracekit.checks.isolation.transactions import F, Transactions
 from tracekit.checks.rules.facts import Facts
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
 from tracekit.history.models import ABSENT, ANY, UNANSWERED, Values
+lazy from tracekit.checks.isolation.dictionary import NIL, Dictionary
+lazy from tracekit.checks.isolation.transactions import F, Transactions
 
 
 class Sort(Enum):

@@ -5,8 +5,10 @@ but may have taken effect before that read finished. Each mask has an entry for 
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from functools import cached_property
+from itertools import filterfalse
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -22,13 +24,15 @@ from tracekit.checks.consistency.convergence.printed_values import (
     show,
 )
 from tracekit.checks.consistency.convergence.states.differences import name_some
-from tracekit.checks.consistency.history import either
+from tracekit.checks.consistency.history import History, either
 from tracekit.checks.consistency.tally import OUT_OF_RANGE
+from tracekit.checks.durability.losses import find_earlier
 from tracekit.execution import Budget
 from tracekit.history.models import Values
 from tracekit.history.models.objects import COUNTING
+from tracekit.history.operations import Outcome
 
-SIGNS = {"add": 1, **{name: -1 if f == "decrement" else 1 for name, f in COUNTING.items()}}
+DECREMENTS = [name for name, f in COUNTING.items() if f == "decrement"]
 INSERTIONS = (*SET_CALLS, "append", "insert")
 MAX_SHOWN = 3
 """The most elements or updates that a finding shows."""
@@ -41,27 +45,58 @@ NONE_ACKNOWLEDGED = "no update was acknowledged, so none could have been lost"
 class Calls(NamedTuple):
     """A key's updates that did not fail, and its reads that succeeded.
 
+    name: the number that each call's name has in `names`.
     code: that of an update's argument, or of a read's result, among the `values`.
     model: the set or counter that covers all keys, if any. Values are then JSON, and otherwise they
         are as programs print them.
     """
 
     operation: Int64
-    name: NDArray[np.str_]
+    name: Int64
     code: Int64
+    names: Mapping[str, int]
     values: Values
     model: str | None
 
-    def parse(self, at: int) -> Value:
-        """Returns the argument or the result of the call at a position."""
-        code = self.code.item(at)
-        if self.model == "set" and self.name[at] == "read":
+    def parse(self, code: int, *, is_result: bool = False) -> Value:
+        """Returns an argument, or the result of a read."""
+        if is_result and self.model == "set":
             return tuple(self.values.members(code))
         return self.values.text(code) if self.model else parse_result(self.values.text(code))
 
-    def find(self, *names: str) -> list[int]:
-        """Returns the positions of the calls with some names."""
-        return list(np.flatnonzero(isin(self.name, names)).tolist())
+    def are(self, *names: str) -> Bool:
+        """Returns which calls have one of some names."""
+        return isin(self.name, [self.names[name] for name in names if name in self.names])
+
+    def find(self, *names: str) -> Iterator[tuple[int, int]]:
+        """Yields the position and the code of each call with one of some names."""
+        [positions] = self.are(*names).nonzero()
+        return zip(positions.tolist(), self.code[positions].tolist(), strict=True)
+
+
+@dataclass
+class Timing:
+    """Which calls are due, and which are open, at a final read. Most values need only one, or none.
+
+    read: -1 for a replica's last state, which follows every update.
+    """
+
+    history: History
+    calls: Int64
+    read: int
+    skew: int | None
+
+    @cached_property
+    def is_due(self) -> Bool:
+        if self.read >= 0:
+            return find_earlier(self.history, self.calls, self.read, self.skew)
+        operations = self.history.operations
+        return (operations.outcome[self.calls] == Outcome.OK) & ~operations.doubtful[self.calls]
+
+    @property
+    def is_open(self) -> Bool:
+        is_later = self.read >= 0 and find_earlier(self.history, self.read, self.calls, self.skew)
+        return ~(self.is_due | is_later)
 
 
 class Loss(NamedTuple):
@@ -79,37 +114,39 @@ class Sum:
     def __init__(self, calls: Calls, start: int, budget: Budget) -> None:
         self.start = start
         self.budget = budget
-        self.is_update = calls.name != "read"
-        updates = np.array(calls.find(*SIGNS), np.int64)
-        _, first, index = np.unique(calls.code[updates], return_index=True, return_inverse=True)
-        arguments = [show(calls.parse(at)) for at in updates[first].tolist()]
-        amounts = [1 if text == "nil" else as_int(text) for text in arguments]
-        self.fits = None not in amounts and len(updates) == self.is_update.sum()
-        self.changes = np.zeros(len(calls.code), object)
+        self.is_update = ~calls.are("read")
+        codes = calls.code[self.is_update].tolist()
+        texts = {code: show(calls.parse(code)) for code in set(codes)}
+        amounts = {code: 1 if text == "nil" else as_int(text) for code, text in texts.items()}
+        self.fits = None not in amounts.values() and bool(calls.are("read", "add", *COUNTING).all())
+        most = abs(start) + len(codes) * max(map(abs, filter(None, amounts.values())), default=0)
+        self.changes = np.zeros(len(calls.code), np.int64 if most < 2**63 else object)
         if self.fits:
-            signs = [SIGNS[name] for name in calls.name[updates].tolist()]
-            self.changes[updates] = np.array(amounts, object)[index] * signs
+            self.changes[self.is_update] = list(map(amounts.get, codes))
+            self.changes[calls.are(*DECREMENTS)] *= -1
 
-    def find_loss(self, value: Value, is_due: Bool, is_open: Bool) -> Loss | None:
+    def find_loss(self, value: Value, timing: Timing) -> Loss | None:
         """Returns the loss if no subset of the open updates explains a number, or nil."""
         number = as_int(show(value))
-        total = self.start + self.changes[is_due].sum()
-        due = np.flatnonzero(is_due & self.is_update)
+        total = self.start + int(self.changes @ timing.is_due)
+        if number == total:
+            return None
+        shown = np.flatnonzero(timing.is_due & self.is_update)[-MAX_SHOWN:].tolist()
         if number is not None:
-            expected = self._describe_other_totals(number, total, self.changes[is_open])
+            expected = self._describe_other_totals(number, total, self.changes[timing.is_open])
         else:  # The counter may not exist before its first update.
-            expected = str(total) if len(due) or self.start else ""
+            expected = str(total) if shown or self.start else ""
         if not expected:
             return None
         least, most = _find_range(self.start, self.changes)
         facts = {} if least <= (number or 0) <= most else {OUT_OF_RANGE: True}
         clause = f", but the acknowledged updates add up to {expected}"
-        return Loss("lost-updates", clause, due[-MAX_SHOWN:].tolist(), facts)
+        return Loss("lost-updates", clause, shown, facts)
 
     def _describe_other_totals(self, number: int, total: int, changes: NDArray[Any]) -> str:
         """Lists the totals that some of the changes lead to. It is empty if the number is one."""
         totals = {total}
-        for amount, copies in Counter(filter(None, changes)).items():
+        for amount, copies in Counter(changes[changes != 0].tolist()).items():
             # Some of the bundles of 1, 2, 4, ... copies and the rest make up any number of copies.
             bundle = 1
             while copies:
@@ -134,7 +171,6 @@ class Members:
 
     Attributes
     ----------
-    inserted: the positions of each element's insertions.
     fits: whether the calls and the final values spell their elements alike.
     absent: for each final value, the elements that it may lack, and how often it has each.
     """
@@ -142,43 +178,49 @@ class Members:
     def __init__(self, calls: Calls, finals: Collection[Any], budget: Budget) -> None:
         self.calls = calls
         self.budget = budget
-        self.inserted = defaultdict[Value, list[int]](list)
-        for at in calls.find(*INSERTIONS):
-            self.inserted[calls.parse(at)].append(at)
-        removed = set(map(calls.parse, calls.find("remove")))
-        has_other_calls = len(calls.find(*INSERTIONS, "remove", "read")) < len(calls.code)
-        differs = any(some and self.inserted.keys().isdisjoint(some) for some in (removed, *finals))
+        inserted = [calls.parse(code) for _, code in calls.find(*INSERTIONS)]
+        most = dict.fromkeys(inserted, 1) if calls.are(*SET_CALLS).any() else Counter(inserted)
+        removed = {calls.parse(code) for _, code in calls.find("remove")}
+        has_other_calls = not calls.are(*INSERTIONS, "remove", "read").all()
+        differs = any(some and most.keys().isdisjoint(some) for some in (removed, *finals))
         self.fits = calls.model is not None or not (has_other_calls or differs)
 
-        is_set = bool(calls.find(*SET_CALLS))
-        most = {one: 1 if is_set else len(some) for one, some in self.inserted.items()}
         self.absent: dict[Value, dict[Value, int]] = {}
         for value in finals:
             budget.take(STEPS_PER_ELEMENT * len(most))
             held = Counter(value)
-            short = (one for one in most if held[one] < most[one] and one not in removed)
+            differing = filterfalse(held.items().__contains__, most.items())
+            short = (one for one, times in differing if held[one] < times and one not in removed)
             self.absent[value] = {one: held[one] for one in short}
+
+    @cached_property
+    def inserted(self) -> dict[Value, list[int]]:
+        """The positions of each element's insertions."""
+        positions = defaultdict(list)
+        for at, code in self.calls.find(*INSERTIONS):
+            positions[self.calls.parse(code)].append(at)
+        return positions
 
     @cached_property
     def readers(self) -> dict[Value, Int64]:
         """For each element that some final value lacks, the reads that returned it."""
         absent = set[Value]().union(*self.absent.values())
         readers: dict[Value, list[int]] = {element: [] for element in absent}
-        for read in self.calls.find("read"):
-            result = self.calls.parse(read)
+        for read, code in self.calls.find("read"):
+            result = self.calls.parse(code, is_result=True)
             for element in absent.intersection(result if is_collection(result) else ()):
                 readers[element].append(read)
         return {element: np.array(reads, np.int64) for element, reads in readers.items()}
 
-    def find_loss(self, value: Value, is_due: Bool, is_open: Bool) -> Loss | None:
+    def find_loss(self, value: Value, timing: Timing) -> Loss | None:
         """Returns the loss if a value lacks an element that a due call inserted or read."""
         proofs = {}
         is_acknowledged = False
         for element, held in self.absent[value].items():
             reads = self.readers[element]
             self.budget.take(10 * STEPS_PER_ELEMENT + len(reads) // 10)
-            due = [at for at in self.inserted[element] if is_due[at]]
-            seen = reads[is_due[reads]][-1:].tolist()
+            due = [at for at in self.inserted[element] if timing.is_due[at]]
+            seen = reads[timing.is_due[reads]][-1:].tolist()
             if max(len(due), len(seen)) > held:
                 proofs[element] = [(due or self.inserted[element])[0], *seen]
                 is_acknowledged |= bool(due)

@@ -9,13 +9,13 @@ as a counter that is printed with its bookkeeping, is not judged.
 """
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, concat, isin, order_by
+from tracekit.base.arrays import order_by
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import as_int, count, listed, shorten
 from tracekit.checks.consistency.convergence.final_reads import (
@@ -31,8 +31,6 @@ from tracekit.checks.consistency.convergence.printed_values import (
     show,
 )
 from tracekit.checks.consistency.convergence.states.differences import WIDTH
-from tracekit.checks.consistency.convergence.states.last_states import settle_survivors
-from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.doubts import doubts_of, excuse_violations, suspend
 from tracekit.checks.consistency.examined import why_no_real_time, why_no_response
 from tracekit.checks.consistency.history import (
@@ -52,6 +50,7 @@ from tracekit.checks.durability.contents import (
     Loss,
     Members,
     Sum,
+    Timing,
 )
 from tracekit.checks.durability.losses import find_earlier
 from tracekit.checks.rules import witness
@@ -60,6 +59,8 @@ from tracekit.history.models import ABSENT
 from tracekit.history.models.values import coded
 from tracekit.history.operations import Outcome
 from tracekit.results import CheckResult, Violation
+lazy from tracekit.checks.consistency.convergence.states.last_states import settle_survivors
+lazy from tracekit.checks.consistency.convergence.states.replicas import Replicas
 
 STARTS_EMPTY = Statement(Assumed.INITIAL_VALUE, "counters, sets and lists start empty (assumed)")
 STEPS_PER_READ = 2000
@@ -85,7 +86,7 @@ def judge_reads(execution: Execution, options: Options) -> CheckResult:
     if is_modeled and (unreadable := why_unreadable(history, with_doubtful=False)):
         return CheckResult(reasons=tuple(unreadable))
     calls = _group_calls(history, history.model.name if is_modeled else None)
-    finals = {key: _select_final_reads(history, own) for key, own in calls.items()}
+    finals = _select_final_reads(history, calls)
     result = _judge(history, calls, finals, options)
     if not result.violations_total and not result.reasons and (why := _why_vacuous(history, calls)):
         result = replace(result, reasons=(why,))
@@ -131,39 +132,46 @@ def _group_calls(history: History, model: str | None) -> dict[int, Calls]:
     if f is None or f.texts is None:
         return {}
     spelled = [history.model.canonical(text) or text for text in f.texts.to_pylist()]
-    names = np.where(are_reads(operations), "read", concat(spelled, "")[f.array])
-    is_read = names == "read"
+    names = {name: number for number, name in enumerate({"read", "contains", "", *spelled})}
+    name = np.array([names[text] for text in (*spelled, "")])[f.array]
+    name[are_reads(operations)] = names["read"]
+    is_read = name == names["read"]
     invoked, returned, values = coded(operations)
     codes = np.where(is_read | ((operations.invoke < 0) & (invoked == ABSENT)), returned, invoked)
-    is_update = f.filled & ~is_read & (names != "contains") & (operations.outcome != Outcome.FAIL)
+    is_query = is_read | (name == names["contains"])
+    is_update = f.filled & ~is_query & (operations.outcome != Outcome.FAIL)
 
     key_of, _ = operations.keys
     kept = np.flatnonzero(is_update | (is_read & (operations.outcome == Outcome.OK)))
     kept = kept[order_by(key_of[kept])]
     keys, starts = np.unique(key_of[kept], return_index=True)
     return {
-        key: Calls(own, names[own], codes[own], values, model)
+        key: Calls(own, name[own], codes[own], names, values, model)
         for key, own in zip(keys.tolist(), np.split(kept, starts)[1:], strict=True)
         if model or is_update[own].any()
     }
 
 
-def _select_final_reads(history: History, calls: Calls) -> list[Final]:
-    """Returns the last final read of each value. Under a model, every marked read counts."""
+def _select_final_reads(history: History, calls: Mapping[int, Calls]) -> dict[int, list[Final]]:
+    """Returns each key's last final read of each value. Under a model, every marked read counts."""
     execution = history.execution
     is_marked = has_marks(execution.trace)
-    reads = np.flatnonzero(calls.name == "read")
-    newest_first = reads[order_by(history.operations.start[calls.operation[reads]])[::-1]]
-    chosen = newest_first[execution.derive(find_final)[calls.operation[newest_first]]]
-    if not is_marked and not len(chosen) and converging(execution):
-        chosen = newest_first[:1]
-    _, first = np.unique(calls.code[chosen], return_index=True)
-    values = {calls.code[at]: calls.parse(at) for at in chosen[first].tolist()}
-    chosen = np.sort(chosen if is_marked and calls.model else chosen[first])
-    return [
-        Final(values[code], history.row(read, completed=True), read)
-        for code, read in zip(calls.code[chosen], calls.operation[chosen].tolist(), strict=True)
-    ]
+    is_final = execution.derive(find_final)
+    takes_last = not is_marked and converging(execution)
+
+    def select(own: Calls) -> Iterator[Final]:
+        [reads] = own.are("read").nonzero()
+        newest_first = reads[order_by(history.operations.start[own.operation[reads]])[::-1]]
+        chosen = newest_first[is_final[own.operation[newest_first]]]
+        if takes_last and not len(chosen):
+            chosen = newest_first[:1]
+        newest = {own.code.item(at): at for at in reversed(chosen.tolist())}
+        values = {code: own.parse(code, is_result=True) for code in newest}
+        for at in sorted(chosen.tolist() if is_marked and own.model else newest.values()):
+            read = own.operation.item(at)
+            yield Final(values[own.code.item(at)], history.row(read, completed=True), read)
+
+    return {key: list(select(own)) for key, own in calls.items()}
 
 
 def _why_vacuous(history: History, calls: Mapping[int, Calls]) -> Statement | None:
@@ -171,9 +179,9 @@ def _why_vacuous(history: History, calls: Mapping[int, Calls]) -> Statement | No
     is_ok = history.operations.outcome == Outcome.OK
     results = 0
     for own in calls.values():
-        if own.model != "set" or is_ok[own.operation[isin(own.name, INSERTIONS)]].any():
+        if own.model != "set" or is_ok[own.operation[own.are(*INSERTIONS)]].any():
             return why_no_real_time(history.operations)
-        results += int(np.count_nonzero(own.code[own.name == "read"] != ABSENT))
+        results += int(np.count_nonzero(own.code[own.are("read")] != ABSENT))
     return None if results > 1 else why_no_response(history.operations, NONE_ACKNOWLEDGED)
 
 
@@ -192,7 +200,7 @@ def _judge(
     for key, own in calls.items():
         contents = _choose_kind(history, own, {final.value for final in finals[key]}, budget)
         if contents is None or not contents.fits:
-            if finals[key] or is_ok[own.operation[own.name != "read"]].any():
+            if finals[key] or is_ok[own.operation[~own.are("read")]].any():
                 unjudged.append(history.key_name(key))
             continue
         for final in finals[key]:
@@ -201,11 +209,12 @@ def _judge(
                 continue
             budget.take(STEPS_PER_READ + len(own.code))
             compared += 1
-            if loss := contents.find_loss(final.value, *_place(history, own, final, history.skew)):
+            timing = Timing(history, own.operation, final.read, history.skew)
+            if loss := contents.find_loss(final.value, timing):
                 losses.append((key, final, loss))
             elif history.skew is None and not depends_on_clocks:
-                by_clock = _place(history, own, final, 0)
-                depends_on_clocks = contents.find_loss(final.value, *by_clock) is not None
+                by_clock = Timing(history, own.operation, final.read, 0)
+                depends_on_clocks = contents.find_loss(final.value, by_clock) is not None
 
     reasons = []
     tried = []
@@ -254,17 +263,6 @@ def _choose_kind(
     start = 0 if initial is None or (calls.model and initial == "any") else as_int(initial)
     are_numbers = all(isinstance(value, str) and as_int(value) is not None for value in values)
     return Sum(calls, start, budget) if start is not None and (calls.model or are_numbers) else None
-
-
-def _place(history: History, calls: Calls, final: Final, skew: int | None) -> tuple[Bool, Bool]:
-    """Returns which calls are due, and which are open. A last state follows every update."""
-    operations = history.operations
-    own = calls.operation
-    if final.read < 0:
-        is_due = (operations.outcome[own] == Outcome.OK) & ~operations.doubtful[own]
-        return is_due, ~is_due
-    is_due = find_earlier(history, own, final.read, skew)
-    return is_due, ~is_due & ~find_earlier(history, final.read, own, skew)
 
 
 def _describe(history: History, calls: Calls, key: int, final: Final, loss: Loss) -> Violation:
