@@ -26,8 +26,10 @@ from tracekit.inputs.read.language.template_parts import (
     ENCLOSED_VALUE,
     MAX_PLACEHOLDERS,
     MESSAGE_PART,
+    narrow_to_ascii,
     translate_part,
 )
+from tracekit.trace.columns import numbers_of
 
 MEANING = "meaning"
 """The column that holds the meaning of the template that a message matches."""
@@ -51,32 +53,42 @@ class Template:
     expression: Pattern
     hint: str | None = None
 
-    def matches(self, texts: pa.Array) -> Bool:
-        """Returns which messages have this shape."""
+    def matches(self, texts: pa.Array, *, roughly: bool = False) -> Bool:
+        """Returns which messages have this shape. roughly: it may include some that do not."""
         if self.hint is None or len(texts) > FEW_MESSAGES:
             return self.expression.found_in(texts)
         is_match = np.array(pc.match_substring(texts, self.hint).fill_null(False))
-        if is_match.any():
-            is_match[is_match] = self.expression.found_in(self._as_bytes(texts.filter(is_match)))
+        if not roughly and is_match.any():
+            expression, likely = self._narrow(texts.filter(is_match))
+            is_match[is_match] = expression.found_in(likely)
         return is_match
 
-    def extract(self, texts: pa.Array, work: int) -> list[pa.Array]:
-        """Returns each group's captures without their quotes.
+    def extract(self, texts: pa.Array, work: int) -> tuple[Bool, list[pa.Array]]:
+        """Returns which messages have this shape, and each group's captures without their quotes.
 
         A group that takes no part in a match has no value. work: see `extract_groups`.
         """
-        if not len(texts):
-            return [texts] * len(self.expression.groups)
-        groups = self.expression.extract(self._as_bytes(texts), work).flatten()
-        groups = [group.cast(texts.type) for group in groups]
-        return list((parallel_map if len(texts) > SLICE else map)(_unquoted, groups))
+        names = self.expression.groups
+        fits = self.matches(texts, roughly=bool(names)) if len(texts) else np.zeros(0, np.bool_)
+        if not names or not fits.any():
+            return fits, [texts[:0]] * len(names)
+        expression, likely = self._narrow(texts if fits.all() else texts.filter(fits))
+        captures = expression.extract(likely, work)
+        fits[fits] = numbers_of(captures.is_valid())
+        groups = [group.cast(texts.type) for group in captures.drop_null().flatten()]
+        return fits, list((parallel_map if len(likely) > SLICE else map)(_unquoted, groups))
 
-    def _as_bytes(self, texts: pa.Array) -> pa.Array:
-        """Returns a few messages in ASCII as bytes, for which RE2 compiles over twice as fast."""
+    def _narrow(self, texts: pa.Array) -> tuple[Pattern, pa.Array]:
+        """Returns the expression and the messages in the form that RE2 compiles fastest.
+
+        For a few messages in ASCII, that is bytes and only the forms of values that they may have.
+        """
         is_cheap = self.hint is not None and self.text.isascii() and len(texts) <= FEW_MESSAGES
-        if is_cheap and not pc.string_is_ascii(texts).false_count:
-            return texts.cast(pa.binary())
-        return texts
+        if not is_cheap or not (text := bytes_of(texts)[0].tobytes()).isascii():
+            return self.expression, texts
+        assert isinstance(self.expression, Expression), "a template is translated for RE2"
+        narrowed = narrow_to_ascii(self.expression.text, text)
+        return Expression(narrowed, self.expression.groups), texts.cast(pa.binary())
 
 
 def compile_template(text: str, meaning: str, at: str = "") -> Template:
@@ -148,28 +160,16 @@ def _match_column(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts
     unfitted_codes = np.arange(len(texts))
     parts: Parts = {MEANING: []}
     for template in templates:
-        fits = template.matches(unfitted) if len(unfitted) else np.zeros(0, np.bool_)
-        fitted = _select(unfitted, fits)
+        fits, groups = template.extract(unfitted, texts.nbytes)
+        fitted = unfitted_codes[fits]
         if template.meaning:
-            meanings = pa.repeat(template.meaning, len(fitted))
-            parts[MEANING].append((unfitted_codes[fits], meanings))
-        if names := template.expression.groups:
-            groups = template.extract(fitted, texts.nbytes)
-            for name, captured in zip(names, groups, strict=True):
-                parts.setdefault(name, []).append((unfitted_codes[fits], captured))
+            parts[MEANING].append((fitted, pa.repeat(template.meaning, len(fitted))))
+        for name, captured in zip(template.expression.groups, groups, strict=True):
+            parts.setdefault(name, []).append((fitted, captured))
         if len(fitted):
             unfitted_codes = unfitted_codes[~fits]
             unfitted = unfitted.filter(pa.array(~fits))
     return parts, unfitted_codes
-
-
-def _select(texts: pa.Array, chosen: Bool) -> pa.Array:
-    """Filters strings, without a copy if all or none are chosen."""
-    if chosen.all():
-        return texts
-    if chosen.any():
-        return texts.filter(pa.array(chosen))
-    return texts[:0]
 
 
 def _spread(messages: Values, parts: list[tuple[Int64, pa.Array]]) -> Values:

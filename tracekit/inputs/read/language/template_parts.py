@@ -43,9 +43,10 @@ WORD = rf"[^{MARKS}]*[^{MARKS}．：！？－.:!?-]"
 MORE_WORDS = rf"(?:[,，、] ?{WORD})*"
 PHRASE = rf"[^{_NARROW_MARKS}]*[^{_NARROW_MARKS}.:!?-]"
 """Matches a value with full-width punctuation in it. It is for templates that say where it ends."""
-BRACKETED = "|".join(
-    [_nested("[", "]", 3), _nested("{", "}", 3), _nested("(", ")", 2), _nested("<", ">", 1)]
-)
+_BRACKETS = [
+    _nested(*pair) for pair in (("[", "]", 3), ("{", "}", 3), ("(", ")", 2), ("<", ">", 1))
+]
+BRACKETED = "|".join(_BRACKETS)
 QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
 FULL_WIDTH_BRACKETED = r"（[^）\n]*）|［[^］\n]*］|｛[^｝\n]*｝|＜[^＞\n]*＞|＂[^＂\n]*＂"
 _LONG_NUMBER = rf"[-+$€£]?\d+(?:{JOINT}\d+)+(?:{WORD})?"
@@ -87,6 +88,14 @@ def without_joints(expression: str, separators: str) -> str:
     """Returns an expression in which some characters end a number."""
     others = "".join(mark for mark in JOINT[1:-1] if mark not in separators)
     return expression.replace(JOINT, f"[{others}]")
+
+
+def narrow_to_ascii(expression: str, text: bytes) -> str:
+    """Returns an expression without the forms of `ENCLOSED_VALUE` that some ASCII does not need."""
+    unused = [form for mark, form in zip(b"[{(<", _BRACKETS, strict=True) if mark not in text]
+    for form in (*unused, FULL_WIDTH_BRACKETED, PHRASE):
+        expression = expression.replace(f"|{form}", "")
+    return expression
 
 
 def _separators_around(slot: Part) -> str:

@@ -57,6 +57,7 @@ class Messages:
         examples = column.distinct.take(firsts[chosen]).to_pylist()
         self.texts = [text.strip().partition("\n")[0][:MAX_LENGTH] for text in examples]
         self._column = pa.array(self.texts, pa.string())
+        self._matched: dict[str, list[int]] = {}
 
         # The first message of each group is read for all of them.
         _, models, group = np.unique(groups[chosen], return_index=True, return_inverse=True)
@@ -111,7 +112,9 @@ class Messages:
 
     def _find(self, template: Template) -> list[int]:
         """Returns the positions of the messages that match."""
-        return list(np.flatnonzero(template.matches(self._column)).tolist())
+        if template.text not in self._matched:
+            self._matched[template.text] = np.flatnonzero(template.matches(self._column)).tolist()
+        return self._matched[template.text]
 
 
 def _shapes(texts: pa.Array) -> Values:
