@@ -95,8 +95,13 @@ def match(
             if succeeds and at > lowest:
                 depth = push_choice(choices, depth, instruction + 1, at - 1, lowest)
         elif operation == SPLIT:
-            depth = push_choice(choices, depth, instruction + program[instruction, 2], at, at)
-            advance = argument
+            advance = program[instruction, 2]
+            way = instruction + argument
+            needs_byte = program[way, 0] == RUN and program[way, 2] > 0
+            # Most alternatives fail at their first byte, and need no choice to come back to.
+            if not needs_byte or (at < stop and sets[program[way, 1], text[at]]):
+                depth = push_choice(choices, depth, instruction + advance, at, at)
+                advance = argument
         elif operation == JUMP:
             advance = argument
         elif operation == SAVE:
