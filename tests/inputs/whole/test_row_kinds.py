@@ -12,6 +12,7 @@ from tests.support.case_manifests import CASES
 from tests.support.commands import run_here
 from tracekit.analysis.converting.saved_drafts import choose_text, write_mapping
 from tracekit.inputs.find.paths import find_files
+from tracekit.inputs.read.tables import as_text
 from tracekit.inputs.whole import runs
 from tracekit.inputs.whole.row_kinds import sample
 from tracekit.inputs.whole.row_kinds.proposing import propose
@@ -253,3 +254,16 @@ def test_a_saved_proposal_gives_the_verdicts_of_the_guess(name, tmp_path, monkey
         (tmp_path / proposal.name).write_text(choose_text(proposal, files, config), "utf-8")
         options += ["--from", str(tmp_path / proposal.name)]
     assert list_verdicts(*options) == guessed
+
+
+def test_a_table_with_long_lists_is_counted_at_its_start(log, monkeypatch):
+    frame = pd.read_csv(log).convert_dtypes()
+    frame["padding"] = [[0] * 100] * len(frame)
+    table = log.with_suffix(".parquet")
+    frame.to_parquet(table)
+    assert proposal_of(table).as_lines
+
+    monkeypatch.setattr(as_text, "first_rows", lambda rows: rows.slice(0, 3))
+    proposal = proposal_of(table, format="infer")
+    assert "The counts cover only the first 3 rows." in proposal.remarks
+    assert not proposal.as_lines

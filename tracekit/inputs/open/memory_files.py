@@ -43,6 +43,7 @@ class Origin:
     unit: what the account counts, if not lines.
     is_unwrapped: whether a wrapper was removed from the lines.
     ranks: if the parts of a table were merged, the rank of each row's counter or time, or -1.
+    is_start: whether the table has further rows.
     """
 
     title: str
@@ -53,6 +54,7 @@ class Origin:
     unit: str = ""
     is_unwrapped: bool = False
     ranks: Int64 | None = None
+    is_start: bool = False
 
 
 class MemoryPath(VirtualPath):

@@ -10,7 +10,7 @@ from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of, is_binary
 from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
-from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
+from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.trace.parquet import MAGIC, read_encoded_table
 lazy from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
@@ -31,12 +31,10 @@ def logs_in(file: Path) -> list[Path]:
     """
     head = head_of(file)
     if head.startswith(MAGIC):
-        logs: list[Path] = (
-            [as_json_lines(file, first_rows(read_encoded_table(file)))]
-            if not is_declared(file)
-            else []
-        )
-        return [log for log in logs if _needs_draft(log)]
+        if is_declared(file):
+            return []
+        log = as_json_lines(file, read_encoded_table(file), for_draft=True)
+        return [log] if _needs_draft(log) else []
     if (text := find_reversed(file)) and text.is_certain:
         file = text.oldest_first()
     if is_wrapped(head) or (has_log_records(file) and not own_reader(file, head)):

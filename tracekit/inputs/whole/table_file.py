@@ -14,7 +14,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.memory_files import with_origin
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.read.mappings.reader import read_with
-from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
+from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.inputs.recognize.choice import Choice, WithMapping
 from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
 from tracekit.inputs.recognize.detection import is_trace
@@ -40,7 +40,7 @@ def read_rows(path: Path, table: pa.Table, choice: Choice | None) -> list[Trace]
 
 
 def _choose(path: Path, table: pa.Table, choice: Choice | None) -> Choice:
-    sample = as_json_lines(path, first_rows(table))
+    sample = as_json_lines(path, table, for_draft=True)
     try:
         return choose_reader(sample, head_of(sample), choice)
     except TracekitError as error:

@@ -41,9 +41,9 @@ def find_owners(trace: Trace, clocks: ListColumn, *, by_receives: bool = True) -
     rises = vectors > np.roll(vectors, 1, axis=0) * has_previous[:, None]
 
     def count_rises(events: Bool) -> Int64:
-        counts = np.zeros((len(owners), width), np.int64)
-        np.add.at(counts, owner[events], rises[events])
-        return counts
+        return np.add.reduceat(
+            rises & events[:, None], np.flatnonzero(~has_previous), dtype=np.int64
+        )
 
     # An excerpt's first clock has all that its process had learned before, as if by a receive.
     is_first_tick = rises.sum(axis=1) == 1

@@ -197,8 +197,14 @@ def _json_values(array: pa.Array, at: str) -> pa.Array:
         return array.cast(pa.large_string())
     if is_text(kind):
         array = array.cast(pa.large_string())
-        if not matching(array.drop_null(), r'["\\\x00-\x1f]').any():
-            return pc.binary_join_element_wise(_large('"'), array, _large('"'), _large(""))
+        if not matching(array.drop_null(), r"[\x00-\x1f]").any():
+            escaped = pc.replace_substring(pc.replace_substring(array, "\\", "\\\\"), '"', '\\"')
+            return pc.binary_join_element_wise(_large('"'), escaped, _large('"'), _large(""))
+    if is_list(kind) and pa.types.is_integer(kind.value_type) and not array.flatten().null_count:
+        # Casting a slice would convert the members of all other rows too.
+        lists = pa.concat_arrays([array]).cast(pa.large_list(pa.large_string()))
+        members = pc.binary_join(lists, _large(","))
+        return pc.binary_join_element_wise(_large("["), members, _large("]"), _large(""))
     with _database().cursor() as session:
         try:
             session.register("log", pa.table({"cell": array}))

@@ -72,9 +72,13 @@ def _find_news(cells: pa.Array, *, by_numbers: bool) -> int:
     return first
 
 
-def as_json_lines(path: Path, table: pa.Table) -> MemoryPath:
-    """Returns a table as a file with one object for each row."""
+def as_json_lines(path: Path, table: pa.Table, *, for_draft: bool = False) -> MemoryPath:
+    """Returns a table as a file with one object for each row, or for each of its `first_rows`."""
     require_rows(table, str(path))
-    lines = np.arange(1, len(table) + 1)
-    origin = Origin(path.name, [path.name], np.zeros(len(table), np.int64), lines, unit="row")
-    return MemoryPath.of_file(path, joined_lines(json_objects(table, str(path))), origin)
+    rows = first_rows(table) if for_draft else table
+    lines = np.arange(1, len(rows) + 1)
+    files = np.zeros(len(rows), np.int64)
+    origin = Origin(
+        path.name, [path.name], files, lines, unit="row", is_start=len(rows) < len(table)
+    )
+    return MemoryPath.of_file(path, joined_lines(json_objects(rows, str(path))), origin)

@@ -20,7 +20,6 @@ from tracekit.inputs.read.drafts.infer import Draft
 from tracekit.inputs.read.drafts.translation import read_rows
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.account import CONTENT
-from tracekit.inputs.read.tables.as_text import SAMPLE
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import LABEL, OUTCOME_WORD, TIME_IS, Trace
 from tracekit.vocabulary import summarize
@@ -73,8 +72,7 @@ class Sample:
         if b"\n" not in text:
             text = text.replace(b"\r", b"\n")
         origin = log.origin if isinstance(log, MemoryPath) else None
-        may_be_first_rows = origin and origin.unit == "row" and text.count(b"\n") >= SAMPLE
-        self.is_whole &= is_all and not may_be_first_rows
+        self.is_whole &= is_all and not (origin and origin.is_start)
         if self.mapping.layout.kind != "jsonl":
             return text
         names = first_names([path for source in self.mapping.sources for path in source.paths])
