@@ -5,8 +5,7 @@ but may have taken effect before that read finished. Each mask has an entry for 
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import filterfalse
 from typing import Any, NamedTuple
@@ -24,13 +23,11 @@ from tracekit.checks.consistency.convergence.printed_values import (
     show,
 )
 from tracekit.checks.consistency.convergence.states.differences import name_some
-from tracekit.checks.consistency.history import History, either
+from tracekit.checks.consistency.history import either
 from tracekit.checks.consistency.tally import OUT_OF_RANGE
-from tracekit.checks.durability.losses import find_earlier
 from tracekit.execution import Budget
 from tracekit.history.models import Values
 from tracekit.history.models.objects import COUNTING
-from tracekit.history.operations import Outcome
 
 DECREMENTS = [name for name, f in COUNTING.items() if f == "decrement"]
 INSERTIONS = (*SET_CALLS, "append", "insert")
@@ -40,6 +37,8 @@ MAX_SUMS = 100_000
 """Beyond this many possible sums, any number between the smallest and the largest is accepted."""
 STEPS_PER_ELEMENT = 10
 NONE_ACKNOWLEDGED = "no update was acknowledged, so none could have been lost"
+Place = Callable[[], tuple[Bool, Bool]]
+"""Returns which calls are due, and which are open."""
 
 
 class Calls(NamedTuple):
@@ -74,31 +73,6 @@ class Calls(NamedTuple):
         return zip(positions.tolist(), self.code[positions].tolist(), strict=True)
 
 
-@dataclass
-class Timing:
-    """Which calls are due, and which are open, at a final read. Most values need only one, or none.
-
-    read: -1 for a replica's last state, which follows every update.
-    """
-
-    history: History
-    calls: Int64
-    read: int
-    skew: int | None
-
-    @cached_property
-    def is_due(self) -> Bool:
-        if self.read >= 0:
-            return find_earlier(self.history, self.calls, self.read, self.skew)
-        operations = self.history.operations
-        return (operations.outcome[self.calls] == Outcome.OK) & ~operations.doubtful[self.calls]
-
-    @property
-    def is_open(self) -> Bool:
-        is_later = self.read >= 0 and find_earlier(self.history, self.read, self.calls, self.skew)
-        return ~(self.is_due | is_later)
-
-
 class Loss(NamedTuple):
     """What is wrong with a final value, and the positions of the calls that show it."""
 
@@ -125,23 +99,22 @@ class Sum:
             self.changes[self.is_update] = list(map(amounts.get, codes))
             self.changes[calls.are(*DECREMENTS)] *= -1
 
-    def find_loss(self, value: Value, timing: Timing) -> Loss | None:
+    def find_loss(self, value: Value, place: Place) -> Loss | None:
         """Returns the loss if no subset of the open updates explains a number, or nil."""
         number = as_int(show(value))
-        total = self.start + int(self.changes @ timing.is_due)
-        if number == total:
-            return None
-        shown = np.flatnonzero(timing.is_due & self.is_update)[-MAX_SHOWN:].tolist()
+        is_due, is_open = place()
+        total = self.start + int(self.changes @ is_due)
+        due = np.flatnonzero(is_due & self.is_update)
         if number is not None:
-            expected = self._describe_other_totals(number, total, self.changes[timing.is_open])
+            expected = self._describe_other_totals(number, total, self.changes[is_open])
         else:  # The counter may not exist before its first update.
-            expected = str(total) if shown or self.start else ""
+            expected = str(total) if len(due) or self.start else ""
         if not expected:
             return None
         least, most = _find_range(self.start, self.changes)
         facts = {} if least <= (number or 0) <= most else {OUT_OF_RANGE: True}
         clause = f", but the acknowledged updates add up to {expected}"
-        return Loss("lost-updates", clause, shown, facts)
+        return Loss("lost-updates", clause, due[-MAX_SHOWN:].tolist(), facts)
 
     def _describe_other_totals(self, number: int, total: int, changes: NDArray[Any]) -> str:
         """Lists the totals that some of the changes lead to. It is empty if the number is one."""
@@ -212,15 +185,18 @@ class Members:
                 readers[element].append(read)
         return {element: np.array(reads, np.int64) for element, reads in readers.items()}
 
-    def find_loss(self, value: Value, timing: Timing) -> Loss | None:
+    def find_loss(self, value: Value, place: Place) -> Loss | None:
         """Returns the loss if a value lacks an element that a due call inserted or read."""
+        if not self.absent[value]:
+            return None
+        is_due, _ = place()
         proofs = {}
         is_acknowledged = False
         for element, held in self.absent[value].items():
             reads = self.readers[element]
             self.budget.take(10 * STEPS_PER_ELEMENT + len(reads) // 10)
-            due = [at for at in self.inserted[element] if timing.is_due[at]]
-            seen = reads[timing.is_due[reads]][-1:].tolist()
+            due = [at for at in self.inserted[element] if is_due[at]]
+            seen = reads[is_due[reads]][-1:].tolist()
             if max(len(due), len(seen)) > held:
                 proofs[element] = [(due or self.inserted[element])[0], *seen]
                 is_acknowledged |= bool(due)

@@ -11,11 +11,12 @@ as a counter that is printed with its bookkeeping, is not judged.
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import Bool, order_by
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import as_int, count, listed, shorten
 from tracekit.checks.consistency.convergence.final_reads import (
@@ -50,7 +51,6 @@ from tracekit.checks.durability.contents import (
     Loss,
     Members,
     Sum,
-    Timing,
 )
 from tracekit.checks.durability.losses import find_earlier
 from tracekit.checks.rules import witness
@@ -209,12 +209,11 @@ def _judge(
                 continue
             budget.take(STEPS_PER_READ + len(own.code))
             compared += 1
-            timing = Timing(history, own.operation, final.read, history.skew)
-            if loss := contents.find_loss(final.value, timing):
+            place = partial(_place, history, own, final)
+            if loss := contents.find_loss(final.value, partial(place, history.skew)):
                 losses.append((key, final, loss))
             elif history.skew is None and not depends_on_clocks:
-                by_clock = Timing(history, own.operation, final.read, 0)
-                depends_on_clocks = contents.find_loss(final.value, by_clock) is not None
+                depends_on_clocks = contents.find_loss(final.value, partial(place, 0)) is not None
 
     reasons = []
     tried = []
@@ -263,6 +262,19 @@ def _choose_kind(
     start = 0 if initial is None or (calls.model and initial == "any") else as_int(initial)
     are_numbers = all(isinstance(value, str) and as_int(value) is not None for value in values)
     return Sum(calls, start, budget) if start is not None and (calls.model or are_numbers) else None
+
+
+def _place(history: History, calls: Calls, final: Final, skew: int | None) -> tuple[Bool, Bool]:
+    """Returns which calls are due, and which are open. A last state follows every update."""
+    operations = history.operations
+    own = calls.operation
+    if final.read < 0:
+        is_due = (operations.outcome[own] == Outcome.OK) & ~operations.doubtful[own]
+        return is_due, ~is_due
+    is_due = find_earlier(history, own, final.read, skew)
+    is_open = ~is_due
+    is_open[is_open] = ~find_earlier(history, final.read, own[is_open], skew)
+    return is_due, is_open
 
 
 def _describe(history: History, calls: Calls, key: int, final: Final, loss: Loss) -> Violation:

@@ -82,3 +82,11 @@ def test_few_messages_are_matched_like_many(monkeypatch, others):
     expected = read()
     monkeypatch.setattr(message_templates, "FEW_MESSAGES", 0)
     assert read() == expected
+
+
+@pytest.mark.parametrize("value", VALUES)
+def test_a_value_is_read_alike_alone_and_among_others(value):
+    among_others = read_as_mapping(
+        "stored {v} ok", [f"stored {one} ok" for one in (value, *VALUES)]
+    )
+    assert read_as_mapping("stored {v} ok", [f"stored {value} ok"]) == {"v": among_others["v"][:1]}

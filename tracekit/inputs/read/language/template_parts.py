@@ -43,9 +43,7 @@ WORD = rf"[^{MARKS}]*[^{MARKS}．：！？－.:!?-]"
 MORE_WORDS = rf"(?:[,，、] ?{WORD})*"
 PHRASE = rf"[^{_NARROW_MARKS}]*[^{_NARROW_MARKS}.:!?-]"
 """Matches a value with full-width punctuation in it. It is for templates that say where it ends."""
-_BRACKETS = [
-    _nested(*pair) for pair in (("[", "]", 3), ("{", "}", 3), ("(", ")", 2), ("<", ">", 1))
-]
+_BRACKETS = list(map(_nested, "[{(<", "]})>", (3, 3, 2, 1), strict=True))
 BRACKETED = "|".join(_BRACKETS)
 QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
 FULL_WIDTH_BRACKETED = r"（[^）\n]*）|［[^］\n]*］|｛[^｝\n]*｝|＜[^＞\n]*＞|＂[^＂\n]*＂"

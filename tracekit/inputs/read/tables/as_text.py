@@ -77,8 +77,7 @@ def as_json_lines(path: Path, table: pa.Table, *, for_draft: bool = False) -> Me
     require_rows(table, str(path))
     rows = first_rows(table) if for_draft else table
     lines = np.arange(1, len(rows) + 1)
-    files = np.zeros(len(rows), np.int64)
-    origin = Origin(
-        path.name, [path.name], files, lines, unit="row", is_start=len(rows) < len(table)
-    )
+    files = np.zeros_like(lines)
+    is_start = len(rows) < len(table)
+    origin = Origin(path.name, [path.name], files, lines, unit="row", is_start=is_start)
     return MemoryPath.of_file(path, joined_lines(json_objects(rows, str(path))), origin)

@@ -7,7 +7,7 @@ Those that differ in names too are read only once, but may need a template each.
 import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from functools import lru_cache
+from functools import cache, lru_cache, partial
 
 import numpy as np
 import pyarrow as pa
@@ -56,8 +56,7 @@ class Messages:
         chosen = _most_varied(groups)
         examples = column.distinct.take(firsts[chosen]).to_pylist()
         self.texts = [text.strip().partition("\n")[0][:MAX_LENGTH] for text in examples]
-        self._column = pa.array(self.texts, pa.string())
-        self._matched: dict[str, list[int]] = {}
+        self._find = cache(partial(_find_matches, pa.array(self.texts, pa.string())))
 
         # The first message of each group is read for all of them.
         _, models, group = np.unique(groups[chosen], return_index=True, return_inverse=True)
@@ -110,11 +109,10 @@ class Messages:
                 seen.add(template)
                 yield template
 
-    def _find(self, template: Template) -> list[int]:
-        """Returns the positions of the messages that match."""
-        if template.text not in self._matched:
-            self._matched[template.text] = np.flatnonzero(template.matches(self._column)).tolist()
-        return self._matched[template.text]
+
+def _find_matches(texts: pa.Array, template: Template) -> list[int]:
+    """Returns the positions of the messages that match."""
+    return list(np.flatnonzero(template.matches(texts)).tolist())
 
 
 def _shapes(texts: pa.Array) -> Values:
