@@ -90,10 +90,12 @@ def without_joints(expression: str, separators: str) -> str:
 
 def narrow_to_ascii(expression: str, text: bytes) -> str:
     """Returns an expression without the forms of `ENCLOSED_VALUE` that some ASCII does not need."""
-    unused = [form for mark, form in zip(b"[{(<", _BRACKETS, strict=True) if mark not in text]
+    forms = zip(b"[{(<\"'", (*_BRACKETS, *QUOTED.split("|")), strict=True)
+    unused = [form for mark, form in forms if mark not in text]
     for form in (*unused, FULL_WIDTH_BRACKETED, PHRASE):
         expression = expression.replace(f"|{form}", "")
-    return expression
+    # What remains beyond ASCII is in sets, or the µ of a unit that is valid without it.
+    return expression.encode("ascii", "ignore").decode()
 
 
 def _separators_around(slot: Part) -> str:
