@@ -78,6 +78,7 @@ def test_steps_in_bulk_equal_those_parsed_one_by_one(
     work: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(steps, "kernels", lambda name, **_: kernels(name, work))
+    monkeypatch.setattr(steps, "BULK_FROM", 0)
     texts = lists_of_steps(Random(work))
     column = Column(np.arange(len(texts), dtype=np.int32), None, pa.array(texts))
     wanted = np.ones(len(texts), np.bool_)

@@ -2,9 +2,10 @@
 
 from typing import Any
 
+from tracekit.kernels.binary.etcd_wal import varint
 from tracekit.kernels.engine import hot_kernel, kernel
+from tracekit.kernels.json.json_records import string_end
 from tracekit.kernels.text.characters import (
-    BACKSLASH,
     CLOSE_BRACE,
     CLOSE_BRACKET,
     COLON,
@@ -27,7 +28,6 @@ OWNER, KEY, START, STOP = range(4)
 its value."""
 VALUE, NAME, NAME_SEPARATOR, VALUE_SEPARATOR = range(4)
 """What JSON's grammar expects next."""
-SIGN = -(2**63)
 
 
 @kernel
@@ -43,28 +43,22 @@ def name_hash(text: bytes, start: int, stop: int) -> int:
 @kernel
 def token_end(text: bytes, at: int) -> int:
     """The offset after the string, number or word that starts at an offset."""
-    if text[at] != QUOTE:
-        while at < len(text) and text[at] not in (
-            COMMA,
-            CLOSE_BRACE,
-            CLOSE_BRACKET,
-            SPACE,
-            NEWLINE,
-            RETURN,
-            TAB,
-            QUOTE,
-            OPEN_BRACE,
-            OPEN_BRACKET,
-        ):
-            at += 1
-        return at
-    escaped = -1
-    for i in range(at + 1, len(text)):
-        if text[i] == QUOTE and i != escaped:
-            return i + 1
-        if text[i] == BACKSLASH and i != escaped:
-            escaped = i + 1
-    return len(text)
+    if text[at] == QUOTE:
+        return min(string_end(text, at + 1, 0) + 1, len(text))
+    while at < len(text) and text[at] not in (
+        COMMA,
+        CLOSE_BRACE,
+        CLOSE_BRACKET,
+        SPACE,
+        NEWLINE,
+        RETURN,
+        TAB,
+        QUOTE,
+        OPEN_BRACE,
+        OPEN_BRACKET,
+    ):
+        at += 1
+    return at
 
 
 @hot_kernel
@@ -131,17 +125,6 @@ def json_fields(text: bytes, out: Array, stack: Array) -> int:
 
 
 @kernel
-def varint(data: bytes, at: int) -> tuple[int, int]:
-    """Reads a valid varint as a signed 64-bit number. Also returns the offset after it."""
-    value = 0
-    for i in range(9):
-        value |= (data[at + i] & 127) << (7 * i)
-        if data[at + i] < 128:
-            return value, at + i + 1
-    return value | SIGN, at + 10
-
-
-@kernel
 def protobuf_fields(data: bytes, starts: Array, stops: Array, out: Array) -> int:
     """Records the fields of valid messages without groups, and returns their number.
 
@@ -154,7 +137,7 @@ def protobuf_fields(data: bytes, starts: Array, stops: Array, out: Array) -> int
     for owner in range(len(starts)):
         at = int(starts[owner])
         while at < stops[owner]:
-            tag, at = varint(data, at)
+            tag, at = varint(data, at, len(data))
             # This is a little-endian number of four or eight bytes, with the sign in the last.
             if tag & 1:
                 size = 4 if tag & 4 else 8
@@ -163,7 +146,7 @@ def protobuf_fields(data: bytes, starts: Array, stops: Array, out: Array) -> int
                     value = value * 256 + data[at + i]
                 at += size
             else:
-                value, at = varint(data, at)
+                value, at = varint(data, at, len(data))
                 if tag & 2:
                     length = value
                     value = at

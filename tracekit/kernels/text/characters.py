@@ -10,7 +10,7 @@ OPEN_BRACKET, CLOSE_BRACKET = b"[]"
 OPEN_BRACE, CLOSE_BRACE = b"{}"
 ZERO, NINE = b"09"
 LETTER_A, LETTER_B, LETTER_E, LETTER_F, LETTER_L, LETTER_N = b"abefln"
-LETTER_R, LETTER_S, LETTER_T, LETTER_U, LETTER_Z = b"rstuz"
+LETTER_R, LETTER_T, LETTER_U, LETTER_Z = b"rtuz"
 
 LOWERCASE = 0x20
 """Setting this bit turns a capital letter into a small one."""

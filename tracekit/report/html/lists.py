@@ -8,10 +8,11 @@ from collections.abc import Mapping
 from itertools import islice, pairwise
 
 import numpy as np
+import pyarrow as pa
 
-from tracekit.base.arrays import Int64, Rows, factorize
+from tracekit.base.arrays import Int64, Rows, concat, factorize
+from tracekit.base.arrow_functions import call_function, cast, from_integers, from_strings
 from tracekit.checks.rules.facts import expand_ranges
-from tracekit.kernels.engine import kernels
 from tracekit.report.html.packing import MAX_LIST_LENGTH, SAFE_INTEGER, plain
 from tracekit.trace.columns import Column, ListColumn
 
@@ -24,10 +25,11 @@ def lists_as_json(column: ListColumn, rows: Rows) -> list[str]:
     begins = column.bounds[rows]
     lengths = column.bounds[rows + 1] - begins
     shown = np.minimum(lengths, MAX_LIST_LENGTH)
+    _, chosen = expand_ranges(begins, begins + shown)
     if isinstance(items, Column) and _are_counts(items):
-        contents = _write_counts(items, begins, shown)
+        contents = _write_counts(items.array[chosen], shown)
     else:
-        members = _write_members(items, expand_ranges(begins, begins + shown)[1])
+        members = _write_members(items, chosen)
         ends = np.cumsum(shown).tolist()
         contents = [",".join(members[begin:end]) for begin, end in pairwise([0, *ends])]
     return [
@@ -69,15 +71,12 @@ def _to_json(value: object) -> str:
     return _ENCODER.encode(plain(value))
 
 
-def _write_counts(items: Column, begins: Int64, shown: Int64) -> list[str]:
+def _write_counts(numbers: Int64, shown: Int64) -> list[str]:
     """The numbers of each list, separated by commas."""
-    members = int(shown.sum())
-    widest = len(str(items.array.max(initial=0)))
-    buffer = np.empty(members * (widest + 1), np.uint8)
-    ends = np.zeros(len(begins) + 1, np.int64)
-    kernels("text.number_lists", members).write_lists(items.array, begins, shown, buffer, ends[1:])
-    text = str(buffer[: ends[-1]].data, "ascii")
-    return [text[begin:end] for begin, end in pairwise(ends.tolist())]
+    starts = from_integers(concat(0, np.cumsum(shown)))
+    lists = pa.LargeListArray.from_arrays(starts, cast(from_integers(numbers), pa.string()))
+    joined: list[str] = call_function("binary_join", [lists, from_strings([","])[0]]).to_pylist()
+    return joined
 
 
 def _are_counts(items: Column) -> bool:
