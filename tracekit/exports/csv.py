@@ -9,12 +9,19 @@ from typing import BinaryIO, cast
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 import pyarrow.csv
 
 from tracekit.base import spreadsheet
 from tracekit.exports.export import Export
-from tracekit.exports.text import Texts, batches, enclose, json_texts, quote_all
+from tracekit.exports.text import (
+    Texts,
+    batches,
+    concatenate,
+    enclose,
+    join_lists,
+    json_texts,
+    quote_all,
+)
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.files import kinds
@@ -131,19 +138,11 @@ def clock_texts(clocks: ListColumn, trace: Trace) -> Texts:
     present = clocks.filled
 
     def texts(start: int, end: int) -> pa.Array:
-        low = int(offsets[start])
-        high = int(offsets[end])
-        first = np.repeat(offsets[start:end], np.diff(offsets[start : end + 1]))
-        labels = pc.take(names, pa.array(np.arange(low, high) - first))
-        entries = pc.binary_join_element_wise(
-            labels, pa.array(values[low:high]).cast(pa.string()), ""
-        )
-        lists = pa.ListArray.from_arrays(
-            pa.array((offsets[start : end + 1] - low).astype(np.int32)),
-            entries,
-            mask=pa.array(~present[start:end]),
-        )
-        return enclose("{", pc.binary_join(lists, ","), "}")
+        bounds = offsets[start : end + 1]
+        entries = np.arange(bounds[0], bounds[-1])
+        components = entries - np.repeat(bounds[:-1], np.diff(bounds))
+        members = concatenate(names.take(components), values[entries])
+        return enclose("{", join_lists(members, bounds, present[start:end]), "}")
 
     return texts
 

@@ -5,18 +5,16 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from tracekit.base import exact_json
 from tracekit.exports.export import Export
 from tracekit.exports.text import batches, json_objects, json_texts, write_json_lines
 from tracekit.trace.building.assemble import describe
-from tracekit.trace.columns import AnyColumn, Column
+from tracekit.trace.columns import AnyColumn, Column, matching
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
-from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, metadata_of
 
 SIMPLE = r'^(-?(0|[1-9][0-9]{0,17})|"[^"\\\x00-\x1f\x7f]*")$'
 """Matches strings that are certainly canonical JSON. The others are checked one by one."""
@@ -49,11 +47,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
 def _metadata(trace: Trace, types: dict[str, Any]) -> dict[str, Any]:
     """Returns the native metadata, plus the column types, which JSON does not always show."""
-    native = {
-        key.decode(): value
-        for key, value in to_table(trace.select(trace.kind < 0)).schema.metadata.items()
-    }
-    native.pop("tracekit.complete")
+    native = metadata_of(trace)
     order = [
         "tracekit.version",
         "tracekit.run",
@@ -87,14 +81,9 @@ def _is_json(column: Column) -> bool:
     if column.texts is None or not len(column.texts):
         return False
     texts = column.texts
-    if pc.all(pc.match_substring_regex(texts, INTEGER)).as_py():
+    if matching(texts, INTEGER).all():
         return False
-    return all(
-        map(
-            _is_canonical,
-            texts.filter(pc.invert(pc.match_substring_regex(texts, SIMPLE))).to_pylist(),
-        )
-    )
+    return all(map(_is_canonical, texts.filter(~matching(texts, SIMPLE)).to_pylist()))
 
 
 def _is_canonical(text: str) -> bool:

@@ -20,6 +20,7 @@ from tracekit.exports.text import (
     as_json,
     comma_separated,
     concatenate,
+    join_lists,
     json_texts,
     write_json_lines,
 )
@@ -212,11 +213,8 @@ def _links(spans: int, owners: pa.Array, requests: pa.Array, ids: pa.Array) -> p
     """Returns each span's links as a JSON list, or null if it has none."""
     links = concatenate('{"traceId":"', _ids(requests, 32), '","spanId":"', _ids(ids, 16), '"}')
     sizes = np.bincount(numbers_of(owners), minlength=spans)
-    offsets = pa.array(concat(0, np.cumsum(sizes)), pa.int32())
-    lists = pa.ListArray.from_arrays(
-        offsets, links.take(pc.sort_indices(owners)), mask=pa.array(sizes == 0)
-    )
-    return concatenate("[", pc.binary_join(lists, ","), "]")
+    in_order = links.take(pc.sort_indices(owners))
+    return concatenate("[", join_lists(in_order, concat(0, np.cumsum(sizes)), sizes > 0), "]")
 
 
 EXPORT = Export(

@@ -4,15 +4,19 @@ import re
 from pathlib import Path
 from typing import BinaryIO
 
-import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import Int64
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.exports.export import Export
-from tracekit.exports.text import enclose, quote_all, write_lines
+from tracekit.exports.text import (
+    concatenate,
+    json_objects,
+    json_texts,
+    write_lines,
+)
 from tracekit.trace.columns import Column
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
@@ -45,7 +49,8 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
                 want="a name without spaces or braces",
             )
 
-    order = Execution(trace).happens_before
+    execution = Execution(trace)
+    order = execution.happens_before
     if len(order.unordered):
         raise TracekitError(
             "TK113",
@@ -54,9 +59,8 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             found=f"{len(order.unordered):,} events on a cycle or after one",
         )
 
-    program = Execution(trace).program_order
-    rows = np.sort(np.flatnonzero(trace.kind != Kind.FAULT))
-    rows = rows[order_by(trace.process[rows], program.index[rows])]
+    rows = execution.program_order.rows
+    rows = rows[trace.kind[rows] != Kind.FAULT]
 
     def log(file: BinaryIO) -> None:
         step = max(1, CELLS // max(1, len(trace.processes)))
@@ -64,9 +68,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             some = rows[start : start + step]
             clocks = _clocks(order.frontiers(some), trace.processes)
             hosts = pc.take(pa.array(trace.processes, pa.string()), pa.array(trace.process[some]))
-            write_lines(
-                file, pc.binary_join_element_wise(_texts(trace, some), "\n", hosts, " ", clocks, "")
-            )
+            write_lines(file, concatenate(_texts(trace, some), "\n", hosts, " ", clocks))
 
     write_whole(path, log, kinds.SHIVIZ)
     faults = len(trace) - len(rows)
@@ -80,19 +82,14 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     )
 
 
-def _clocks(
-    vectors: np.ndarray[tuple[int, ...], np.dtype[np.int64]], processes: tuple[str, ...]
-) -> pa.Array:
+def _clocks(vectors: Int64, processes: tuple[str, ...]) -> pa.Array:
     """Formats each row as a JSON object of its non-zero entries."""
-    labels = enclose("", quote_all(processes), ":").to_pylist()
-    entries = [
-        enclose(label, pa.array(vectors[:, k], mask=vectors[:, k] == 0).cast(pa.string()), "")
-        for k, label in enumerate(labels)
-    ]
-    return enclose("{", pc.binary_join_element_wise(*entries, ",", null_handling="skip"), "}")
+    entries = zip(processes, vectors.T, strict=False)
+    members = {name: json_texts(Column(counts, counts != 0)) for name, counts in entries}
+    return json_objects(members)(0, len(vectors))
 
 
-def _texts(trace: Trace, rows: np.ndarray[tuple[int, ...], np.dtype[np.int64]]) -> pa.Array:
+def _texts(trace: Trace, rows: Int64) -> pa.Array:
     """Returns each event's text, on one line and never empty."""
     kinds = pa.array([kind.label for kind in Kind], pa.string())
     parts = [pc.take(kinds, pa.array(trace.kind[rows]))]

@@ -9,10 +9,14 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 lazy import msgspec
 
+from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import clean_json
+from tracekit.inputs.parse.lines import joined_lines
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching
 
 BATCH = 1 << 16
+NOT_FINITE = {"nan": "NaN", "inf": "Infinity", "-inf": "-Infinity"}
+"""The strings for the floats that JSON lacks, by Arrow's spelling."""
 
 Texts = Callable[[int, int], pa.Array]
 """Returns the JSON for the rows in [start, end), with null for a row without a value."""
@@ -44,53 +48,40 @@ def json_texts(column: AnyColumn, embedded: bool = False) -> Texts:
         )
 
     def texts(start: int, end: int) -> pa.Array:
-        low = int(offsets[start])
-        high = int(offsets[end])
-        members = pc.fill_null(inside(low, high), "null")
-        lists = pa.ListArray.from_arrays(
-            pa.array((offsets[start : end + 1] - low).astype(np.int32)),
-            members,
-            mask=pa.array(~present[start:end]),
-        )
-        return enclose("[", pc.binary_join(lists, ","), "]")
+        bounds = offsets[start : end + 1]
+        members = pc.fill_null(inside(int(bounds[0]), int(bounds[-1])), "null")
+        return enclose("[", join_lists(members, bounds, present[start:end]), "]")
 
     return texts
+
+
+def join_lists(members: pa.Array, bounds: Int64, present: Bool) -> pa.Array:
+    """Joins the members of each list with commas. bounds: as in a `ListColumn`, from any offset."""
+    lists = pa.LargeListArray.from_arrays(bounds - bounds[0], members, mask=pa.array(~present))
+    return pc.binary_join(lists, ",")
 
 
 def _scalars(column: Column, embedded: bool) -> Texts:
     values = column.array
-    valid = column.mask
-    if column.texts is not None:
-        words = column.texts if embedded else quote_all(column.texts.to_pylist())
-        return lambda start, end: pc.take(words, _to_arrow(column, start, end))
+    valid = column.filled
+    words = column.texts
+    if words is not None and not embedded:
+        words = quote_all(words.to_pylist())
 
     def texts(start: int, end: int) -> pa.Array:
-        numbers = _to_arrow(column, start, end)
+        numbers = pa.array(values[start:end], mask=~valid[start:end])
+        if words is not None:
+            return words.take(numbers)
         written = numbers.cast(pa.string())
         if values.dtype != np.float64:
             return written
-
         # keep 1.0 a float, and -0.0 distinct from 0
         whole = pc.match_substring_regex(written, "^-?[0-9]+$")
         written = pc.if_else(whole, pc.binary_join_element_wise(written, ".0", ""), written)
-        if np.isfinite(values[start:end]).all():
-            return written
-        stretch = values[start:end]
-        for mask, word in (
-            (np.isnan(stretch), "NaN"),
-            (stretch == np.inf, "Infinity"),
-            (stretch == -np.inf, "-Infinity"),
-        ):
-            chosen = mask if valid is None else mask & valid[start:end]
-            written = pc.if_else(pa.array(chosen), f'"{word}"', written)
-        return written
+        which = pc.index_in(written, pa.array(list(NOT_FINITE)))
+        return pc.coalesce(quote_all(list(NOT_FINITE.values())).take(which), written)
 
     return texts
-
-
-def _to_arrow(column: Column, start: int, end: int) -> pa.Array:
-    mask = None if column.mask is None else ~column.mask[start:end]
-    return pa.array(column.array[start:end], mask=mask)
 
 
 def json_objects(members: Mapping[str, Texts]) -> Texts:
@@ -102,11 +93,7 @@ def json_objects(members: Mapping[str, Texts]) -> Texts:
 
     def texts(start: int, end: int) -> pa.Array:
         parts = [enclose(labels[name], member(start, end), "") for name, member in members.items()]
-        empty = pa.array([""] * (end - start), pa.string())
-        if not parts:
-            return enclose("{", empty, "}")
-        joined = pc.binary_join_element_wise(*parts, ",", null_handling="skip")
-        return enclose("{", joined, "}")
+        return enclose("{", comma_separated(parts, end - start), "}")
 
     return texts
 
@@ -118,14 +105,7 @@ def enclose(before: str, texts: pa.Array, after: str) -> pa.Array:
 
 def write_lines(file: BinaryIO, lines: pa.Array) -> None:
     """Writes each string followed by a line feed. None may be null."""
-    ended = enclose("", lines, "\n").cast(pa.large_binary())
-    offsets = np.frombuffer(ended.buffers()[1], np.int64)
-    if len(ended):
-        file.write(
-            memoryview(ended.buffers()[2])[
-                offsets[ended.offset] : offsets[ended.offset + len(ended)]
-            ]
-        )
+    file.write(joined_lines(lines))
 
 
 def write_json_lines(file: BinaryIO, lines: pa.Array) -> None:

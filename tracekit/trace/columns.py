@@ -448,17 +448,11 @@ def _first_row(batch: tuple[Any, ...]) -> int:
 def _members(members: pa.ChunkedArray) -> Column | dict[str, Column]:
     if pa.types.is_struct(members.type):
         fields = [members.type.field(i).name for i in range(members.type.num_fields)]
-        return {name: _flat(member) for name, member in zip(fields, members.flatten(), strict=True)}
-    return _flat(members)
-
-
-def _flat(array: pa.ChunkedArray) -> Column:
-    reader = ColumnReader(array.type, len(array))
-    for chunk in array.chunks:
-        reader.add(chunk)
-    column = reader.finish()
-    assert isinstance(column, Column), "lists of lists are refused before"
-    return column
+        return {
+            name: from_scalars(member)
+            for name, member in zip(fields, members.flatten(), strict=True)
+        }
+    return from_scalars(members)
 
 
 def _take(values: NDArray[Any], rows: NDArray[Any] | slice) -> NDArray[Any]:
@@ -494,23 +488,18 @@ def _merge_dictionaries(
     if len(dictionaries) < 2:
         return dictionaries[0][1] if dictionaries else pa.array([], pa.string())
     pieces = pa.chunked_array(
-        [pa.DictionaryArray.from_arrays(_arange(len(texts)), texts) for _, texts in dictionaries]
+        [
+            pa.DictionaryArray.from_arrays(
+                from_integers(np.arange(len(texts), dtype=np.int32)), texts
+            )
+            for _, texts in dictionaries
+        ]
     )
     unified = pieces.unify_dictionaries().chunks
     ends = [start for start, _ in dictionaries[1:]] + [len(codes)]
     for (start, _), end, piece in zip(dictionaries, ends, unified, strict=True):
         codes[start:end] = concat(_fill_nulls(piece.indices, -1), np.int32(-1))[codes[start:end]]
     return unified[0].dictionary
-
-
-def _arange(count: int) -> pa.Int32Array:
-    """Returns 0, 1, 2, ... through a buffer.
-
-    Arrow's own conversion would import pandas if it is installed.
-    """
-    return pa.Array.from_buffers(
-        pa.int32(), count, [None, pa.py_buffer(np.arange(count, dtype=np.int32))]
-    )
 
 
 def _without_null_text(
@@ -624,16 +613,19 @@ def from_arrow(array: pa.Array | pa.ChunkedArray, narrow: bool = False) -> AnyCo
     """
     if not supported(array.type):
         raise TypeError(f"no trace column has type {array.type}")
-    if isinstance(array, pa.StringArray | pa.LargeStringArray):  # There is nothing to merge.
-        encoded = call_function("dictionary_encode", [array])
-        codes = np.array(_fill_nulls(encoded.indices, -1), np.int32)
-        return _text_column(codes, cast(encoded.dictionary, pa.string()))
     chunks = array.chunks if isinstance(array, pa.ChunkedArray) else [array]
     members = sum(len(chunk.values) for chunk in chunks) if narrow and is_list(array.type) else None
     reader = ColumnReader(array.type, len(array), members, narrow)
     for chunk in chunks:
         reader.add(chunk)
     return reader.finish()
+
+
+def from_scalars(array: pa.Array | pa.ChunkedArray) -> Column:
+    """Does what `from_arrow` does for an array that has no lists."""
+    column = from_arrow(array)
+    assert isinstance(column, Column), "the caller rules out lists"
+    return column
 
 
 def supported(kind: pa.DataType) -> bool:

@@ -24,6 +24,7 @@ from tracekit.trace.columns import (
     ColumnReader,
     ListColumn,
     from_arrow,
+    from_scalars,
     is_list,
     is_text,
     supported,
@@ -571,14 +572,8 @@ def skipped_before(metadata: dict[str, str]) -> SetAsides:
     if not text:
         return SetAsides()
     try:
-        raw = json.loads(text)
-        first = tuple(SetAside(**entry) for entry in raw["first"])
-        if not all(
-            isinstance(value, str | None) for entry in raw["first"] for value in entry.values()
-        ):
-            raise TypeError
-        return SetAsides({str(k): int(v) for k, v in raw["counts"].items()}, first)
-    except ValueError, KeyError, TypeError, AttributeError, OverflowError, RecursionError:
+        return SetAsides.from_json(json.loads(text))
+    except ValueError, RecursionError:
         return SetAsides.of(
             [SetAside("metadata tracekit.set_aside", "the entry cannot be read", text[:120])]
         )
@@ -677,9 +672,7 @@ def _exact(kind: pa.DataType, column: Column) -> Column:
     if not _overflowed(kind, column):
         return column
     numbers = pa.array(column.array.view("uint64"), mask=~column.filled)
-    texts = from_arrow(numbers.cast(pa.string()))
-    assert isinstance(texts, Column), "texts are no lists"
-    return texts
+    return from_scalars(numbers.cast(pa.string()))
 
 
 def _exact_members(

@@ -194,6 +194,21 @@ class SetAsides:
                 kept.append(entry)
         return cls(dict(counts) if counts is not None else counted, tuple(kept))
 
+    @classmethod
+    def from_json(cls, stored: Any) -> SetAsides:
+        """Reads the counts and entries that a file stores. Raises ValueError if they are damaged."""
+        try:
+            first = tuple(
+                SetAside(one["place"], one["reason"], one.get("text", ""), one.get("field"))
+                for one in stored["first"]
+            )
+            counts = {str(reason): int(number) for reason, number in stored["counts"].items()}
+        except (KeyError, TypeError, AttributeError, OverflowError) as error:
+            raise ValueError(error) from None
+        if not all(isinstance(value, str | None) for one in first for value in vars(one).values()):
+            raise ValueError("an entry has a value that is not a string")
+        return cls(counts, first)
+
     @property
     def count(self) -> int:
         """The number of skipped rows and fields."""

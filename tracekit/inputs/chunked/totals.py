@@ -42,10 +42,7 @@ class Totals:
     """
 
     def __init__(self, checkpoint: Mapping[str, Any]) -> None:
-        skipped = checkpoint.get("set_aside", {"counts": {}, "first": ()})
-        self.set_aside = SetAsides(
-            dict(skipped["counts"]), tuple(SetAside(**entry) for entry in skipped["first"])
-        )
+        self.set_aside = SetAsides.from_json(checkpoint.get("set_aside", asdict(SetAsides())))
         self.accounts = [_account_from(entry) for entry in checkpoint.get("accounts", ())]
         self.guesses = {
             _subject(guess): guess for guess in map(_guess_from, checkpoint.get("guesses", ()))
@@ -62,10 +59,7 @@ class Totals:
     def checkpoint(self) -> dict[str, Any]:
         """Returns what the constructor takes."""
         return {
-            "set_aside": {
-                "counts": dict(self.set_aside.counts),
-                "first": list(map(asdict, self.set_aside.first)),
-            },
+            "set_aside": asdict(self.set_aside),
             "accounts": list(map(asdict, self.accounts)),
             "guesses": list(map(statement_to_json, self.guesses.values())),
             "tallies": [[*tally, rows] for tally, rows in self.tallies.items()],

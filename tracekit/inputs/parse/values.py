@@ -20,7 +20,7 @@ from tracekit.base.exact_json import EXACT, UNUSUAL_NUMBER, whole
 from tracekit.base.immutable import immutable
 from tracekit.base.nesting import MAX_DEPTH, parse_json, too_deep
 from tracekit.history.canonical import json_text
-from tracekit.trace.columns import PADDED, Column, from_arrow, matching, numbers_of
+from tracekit.trace.columns import PADDED, Column, from_scalars, matching, numbers_of
 
 Codes = NDArray[np.int32]
 
@@ -54,7 +54,10 @@ class Values:
     @classmethod
     def of_texts(cls, texts: pa.Array | pa.ChunkedArray) -> Values:
         """Builds a column from strings. Equal strings get one code, and nulls are absent."""
-        column = _encode(texts)
+        # Chunks are combined first, so that they share one dictionary.
+        column = from_scalars(
+            texts if pa.types.is_dictionary(texts.type) else _combine_chunks(texts)
+        )
         return cls(column.array, column.texts, unique=True)
 
     @classmethod
@@ -352,13 +355,6 @@ def _mostly_distinct(texts: pa.Array) -> bool:
         return False
     sample = texts[len(texts) // 2 :][: LONG // 2]
     return bool(2 * pc.count_distinct(sample).as_py() > len(sample))
-
-
-def _encode(texts: pa.Array | pa.ChunkedArray) -> Column:
-    """Dictionary-encodes strings. Chunks are combined first, so that they share one dictionary."""
-    column = from_arrow(texts if pa.types.is_dictionary(texts.type) else _combine_chunks(texts))
-    assert isinstance(column, Column) and column.texts is not None, "texts are text"
-    return column
 
 
 def _combine_chunks(texts: pa.Array | pa.ChunkedArray) -> pa.Array:

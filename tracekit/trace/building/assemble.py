@@ -104,11 +104,13 @@ def assemble(
 
     names = _texts(process_column)
     kind = _kind_codes(_text(columns["kind"]))
-    bad = log.rows(_blank(process_column), NO_PROCESS, columns["process"])
-    bad |= log.rows(~bad & (kind < 0), UNKNOWN_KIND, columns["kind"])
+    bad = log.skip(
+        ~process_column.filled | process_column.among([""]), NO_PROCESS, columns["process"]
+    )
+    bad |= log.skip(~bad & (kind < 0), UNKNOWN_KIND, columns["kind"])
     seq = columns.get("seq")
     if isinstance(seq, Column):
-        bad |= log.rows(~bad & (~seq.filled | (seq.array < 0)), NO_SEQ, seq)
+        bad |= log.skip(~bad & (~seq.filled | (seq.array < 0)), NO_SEQ, seq)
     order, components = process_order(_in_order_of_appearance(process_column), processes)
     place = {name: code for code, name in enumerate(order)}
     table = np.array([place.get(name, -1) for name in names] + [-1], np.int32)
@@ -238,28 +240,16 @@ class _SkipLog:
             return f"row {row}"
         return f"{(self.source.at(row) if self.source is not None else None) or self.path}:{line}"
 
-    def rows(self, mask: Bool, reason: str, column: AnyColumn) -> Bool:
-        """Records whole rows as skipped, and returns the mask."""
-        self._note(mask, reason, column, None)
-        return mask
-
-    def fields(self, mask: Bool, reason: str, column: AnyColumn, name: str) -> Bool:
-        """Records single values as skipped, and returns the mask."""
-        self._note(mask, reason, column, name)
-        return mask
-
-    def _note(self, mask: Bool, reason: str, column: AnyColumn, name: str | None) -> None:
+    def skip(self, mask: Bool, reason: str, column: AnyColumn, name: str | None = None) -> Bool:
+        """Records whole rows as skipped, or only their field `name`. Returns the mask."""
         rows = np.flatnonzero(mask)
-        if not len(rows):
-            return
-        self.counts[reason] = len(rows)
-        for row in rows[: SetAsides.KEPT]:
-            value = column.at(int(row))
-            self.first.append(
-                SetAside(
-                    self.place(int(row)), reason, "" if value is None else str(value)[:120], name
-                )
-            )
+        if len(rows):
+            self.counts[reason] = len(rows)
+        for row in rows[: SetAsides.KEPT].tolist():
+            value = column.at(row)
+            text = "" if value is None else str(value)[:120]
+            self.first.append(SetAside(self.place(row), reason, text, name))
+        return mask
 
     def result(self) -> SetAsides:
         return SetAsides(self.counts, tuple(self.first[: SetAsides.KEPT]))
@@ -399,23 +389,21 @@ def _list_of(member: Callable[[AnyColumn], bool]) -> Callable[[AnyColumn], bool]
 
 
 _FITS: dict[Type, Callable[[AnyColumn], bool]] = {
-    Type.TEXT: lambda c: _is_text(c) or _empty(c),
-    Type.INT: lambda c: _is_int(c) or _empty(c),
-    Type.FLOAT: lambda c: (
-        (isinstance(c, Column) and c.dtype == np.float64) or _is_int(c) or _empty(c)
-    ),
+    Type.TEXT: _is_text,
+    Type.INT: _is_int,
+    Type.FLOAT: lambda c: (isinstance(c, Column) and c.dtype == np.float64) or _is_int(c),
     Type.NUMBER: lambda c: fits(c, Type.FLOAT) or _is_decimal(c),
-    Type.BOOL: lambda c: (isinstance(c, Column) and c.dtype == np.bool_) or _empty(c),
-    Type.TEXT_OR_INT: lambda c: _is_text(c) or _is_int(c) or _empty(c),
-    Type.VECTOR: lambda c: _list_of(_is_int)(c) or _empty(c),
-    Type.TEXTS: lambda c: _list_of(_is_text)(c) or _empty(c),
-    Type.TRANSACTION: lambda c: isinstance(c, ListColumn) or _empty(c),
+    Type.BOOL: lambda c: isinstance(c, Column) and c.dtype == np.bool_,
+    Type.TEXT_OR_INT: lambda c: _is_text(c) or _is_int(c),
+    Type.VECTOR: _list_of(_is_int),
+    Type.TEXTS: _list_of(_is_text),
+    Type.TRANSACTION: lambda c: isinstance(c, ListColumn),
 }
 
 
 def fits(column: AnyColumn, kind: Type) -> bool:
     """Whether a column can be read as the schema's type."""
-    return _FITS[kind](column)
+    return _FITS[kind](column) or _empty(column)
 
 
 def _text(column: AnyColumn) -> Column:
@@ -431,12 +419,6 @@ def _text(column: AnyColumn) -> Column:
 
 def _texts(column: Column) -> list[str]:
     return [] if column.texts is None else list(column.texts.to_pylist())
-
-
-def _blank(column: Column) -> Bool:
-    empty = column.code("")
-    blank = np.zeros(len(column), np.bool_) if column.mask is None else ~column.mask
-    return blank | (column.array == empty) if empty >= 0 else blank
 
 
 def _in_order_of_appearance(column: Column) -> list[str]:
@@ -467,7 +449,7 @@ def _drop_invalid_clocks(
     if isinstance(lamport, Column) and _is_int(lamport) and lamport.array.min(initial=0) < 0:
         bad = lamport.filled & (lamport.array < 0)
         why = "a Lamport timestamp is negative or at least 2^63"
-        if log.fields(bad, why, lamport, "lamport").any():
+        if log.skip(bad, why, lamport, "lamport").any():
             changed["lamport"] = Column(lamport.array, lamport.filled & ~bad)
     for name in VECTORS:
         vectors = columns.get(name)
@@ -489,14 +471,14 @@ def _invalid_vectors(name: str, vectors: ListColumn, components: int, log: _Skip
     for start in range(0, len(long), SLICE):  # Small temporary arrays are much faster.
         long[start : start + SLICE] = np.diff(offsets[start : start + SLICE + 1]) > components
 
-    log.fields(long, "a vector clock has more entries than there are processes", vectors, name)
+    log.skip(long, "a vector clock has more entries than there are processes", vectors, name)
     lowest = min(parallel_map(lambda part: int(values[part].min(initial=0)), slices(len(values))))
     wrong = np.flatnonzero(values < 0) if lowest < 0 else np.empty(0, np.int64)
     if vectors.items.mask is not None:
         wrong = union(wrong, np.flatnonzero(~vectors.items.mask))
     if len(wrong):
         negative[np.searchsorted(offsets, wrong, side="right") - 1] = True
-        log.fields(
+        log.skip(
             negative,
             "a vector clock has an entry that is negative, missing or at least 2^63",
             vectors,
@@ -519,7 +501,7 @@ def _drop_out_of_range(
     for name in unsigned:
         column = columns.get(name)
         if isinstance(column, Column) and name != "lamport":
-            bad = log.fields(
+            bad = log.skip(
                 column.filled & (column.array < 0), f"{name} is 2^63 or above", column, name
             )
             changed[name] = Column(column.array, column.filled & ~bad)
@@ -530,6 +512,6 @@ def _drop_out_of_range(
         if column.array.min(initial=0) > -MAX_TIME_NS and column.array.max(initial=0) < MAX_TIME_NS:
             continue
         bad = column.filled & ((column.array <= -MAX_TIME_NS) | (column.array >= MAX_TIME_NS))
-        log.fields(bad, f"{name} is more than 146 years (2^62 ns) from 0", column, name)
+        log.skip(bad, f"{name} is more than 146 years (2^62 ns) from 0", column, name)
         changed[name] = Column(column.array, column.filled & ~bad)
     return changed

@@ -13,7 +13,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import concat, factorize
-from tracekit.trace.columns import Column, from_arrow, matching, numbers_of
+from tracekit.trace.columns import Column, from_scalars, matching, numbers_of
 from tracekit.trace.trace import VALUE_SPELLING, Trace
 
 INTEGER = r"^(?:0|-?[1-9][0-9]{0,17})$"
@@ -43,7 +43,7 @@ def with_texts(column: Column, texts: pa.Array, *, as_integers: bool) -> Column:
     """
     if as_integers and matching(texts, INTEGER).all():
         return Column(concat(numbers_of(texts.cast(pa.int64())), 0)[column.array], column.mask)
-    return _column_of(replace(column, texts=texts).to_arrow())
+    return from_scalars(replace(column, texts=texts).to_arrow())
 
 
 def set_spelling_aside(value: Column, *, as_integers: bool) -> dict[str, Column]:
@@ -68,7 +68,7 @@ def restore_spelling(trace: Trace) -> Trace:
 
 def _respell(value: Column, spelling: Column) -> Column:
     if value.texts is None:
-        value = _column_of(value.to_arrow().cast(pa.string()))
+        value = from_scalars(value.to_arrow().cast(pa.string()))
     assert value.texts is not None and spelling.texts is not None, "both hold strings"
     rows = np.flatnonzero(value.filled & spelling.filled)
     used, position = factorize(spelling.array[rows])
@@ -81,9 +81,3 @@ def _respell(value: Column, spelling: Column) -> Column:
     texts = pa.concat_arrays([value.texts, spelled])
     used, codes[value.filled] = factorize(codes[value.filled])
     return Column(codes, value.mask, texts.take(used))
-
-
-def _column_of(texts: pa.Array) -> Column:
-    column = from_arrow(texts)
-    assert isinstance(column, Column), "strings are not lists"
-    return column

@@ -30,7 +30,7 @@ from tracekit.inputs.open.wrappers.otlp_values import (
 
 SCOPES = ("scopeLogs", "scope_logs", "instrumentationLibraryLogs")
 RESOURCE_TAG = b"\n"
-MAX_RESOURCE = 1 << 28
+MAX_MESSAGE = 1 << 28
 """A greater length in bytes is considered damaged."""
 
 
@@ -133,28 +133,43 @@ def read_protobuf(path: Path) -> Iterator[Batch]:
             yield Batch({}, [], f"from batch {number} on")
 
 
-def _split_resources(stream: IO[bytes], path: Path, may_frame: bool = True) -> Iterator[bytes]:
-    """Yields each resource with its records. Raises EOFError if the next one cannot be found."""
+class ProtobufStream:
+    """Reads a file of protobuf messages piece by piece.
 
-    def take(size: int) -> bytes:
-        if size > MAX_RESOURCE or len(data := read_block(stream, size, path)) < size:
+    Its methods raise EOFError if the file is cut off, or so damaged that nothing more can be found.
+    """
+
+    def __init__(self, stream: IO[bytes], path: Path) -> None:
+        self.stream = stream
+        self.path = path
+        self.offset = 0
+
+    def take(self, size: int) -> bytes:
+        """Returns the next bytes."""
+        if size > MAX_MESSAGE or len(data := read_block(self.stream, size, self.path)) < size:
             raise EOFError
+        self.offset += size
         return data
 
-    def take_varint() -> int:
+    def varint(self) -> int:
+        """Returns the next number."""
         number = 0
-        for shift in range(0, 35, 7):
-            (byte,) = take(1)
+        for shift in range(0, 64, 7):
+            (byte,) = self.take(1)
             number |= (byte & 0x7F) << shift
             if byte < 0x80:
                 return number
         raise EOFError
 
+
+def _split_resources(stream: IO[bytes], path: Path, may_frame: bool = True) -> Iterator[bytes]:
+    """Yields each resource with its records. Raises EOFError if the next one cannot be found."""
+    reader = ProtobufStream(stream, path)
     while first := read_block(stream, 1, path):
         if first == RESOURCE_TAG:
-            yield take(take_varint())
+            yield reader.take(reader.varint())
         elif may_frame:  # The collector writes the length of each request in four bytes.
-            request = take(int.from_bytes(first + take(3)))
+            request = reader.take(int.from_bytes(first + reader.take(3)))
             yield from _split_resources(io.BytesIO(request), path, may_frame=False)
         else:
             raise EOFError

@@ -326,16 +326,7 @@ class Ledger(Rejects):
         return is_ignored
 
     def _mark(self, lines: Numbers, status: int) -> None:
-        numbers = np.asarray(lines, np.int64)
-
-        # Consecutive lines are marked as one slice.
-        may_be_range = len(numbers) and numbers[-1] - numbers[0] == len(numbers) - 1
-        if may_be_range and numbers[0] >= self.offset and (numbers[1:] > numbers[:-1]).all():
-            start = numbers[0] - self.offset
-            self.status[start : start + len(numbers)] = status
-            return
-
-        indexes = numbers - self.offset
+        indexes = np.asarray(lines, np.int64) - self.offset
         if indexes.min(initial=0) < 0 or indexes.max(initial=0) >= len(self.status):
             indexes = indexes[(indexes >= 0) & (indexes < len(self.status))]
         self.status[indexes] = status

@@ -26,7 +26,7 @@ from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.trace.building.assemble import assemble
-from tracekit.trace.columns import AnyColumn, Column, from_values
+from tracekit.trace.columns import AnyColumn, Column, from_scalars, from_values
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
@@ -106,8 +106,7 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
 
 def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], run: Run) -> Trace:
     packets = [event["pkt"] for event in events]
-    hosts = from_values([str(event["node"]) for event in events], pa.string())
-    assert isinstance(hosts, Column), "texts are scalars"
+    hosts = from_scalars(pa.array([str(event["node"]) for event in events], pa.string()))
     node_count = min(run.n or 0, len(events))
     declared_nodes = [str(node) for node in range(node_count)]
     ordered = order_by_clocks(hosts, _clocks(packets), str(path), declared_nodes)

@@ -29,7 +29,6 @@ from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.checkers.sessions import (
     Accesses,
     Text,
-    column,
     integers,
     malformed,
     runs,
@@ -38,7 +37,7 @@ from tracekit.inputs.read.formats.checkers.sessions import (
     with_lines,
     with_records,
 )
-from tracekit.trace.columns import Column
+from tracekit.trace.columns import Column, from_scalars
 from tracekit.trace.trace import Trace
 
 NUMBER = r"\d{1,20}"
@@ -70,7 +69,7 @@ def read_as_text(path: Path) -> list[Trace]:
         session=runs(text.count(b"-", at)),
         txn=txn,
         write=text.has(b":", at),
-        key=column(keys),
+        key=from_scalars(keys),
         value=_versions(values),
         aborted=text.has(b"!", text.find(b"]") + 1)[txn],
         line=text.count(b"\n", at) + 1,

@@ -27,7 +27,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger, count_records
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.kernels.engine import kernels
 from tracekit.trace.building.assemble import assemble
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_scalars
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
@@ -262,22 +262,15 @@ def starts_with_match(pattern: str, head: bytes) -> bool:
     return re.match(rb"\s*+" + pattern.encode(), head) is not None
 
 
-def column(array: pa.Array) -> Column:
-    """Converts an array of numbers or strings to a column."""
-    result = from_arrow(array)
-    assert isinstance(result, Column), "no lists are given"
-    return result
-
-
 def integers(array: pa.Array) -> Column:
     """Converts numbers of up to 20 digits.
 
     They stay strings if one exceeds int64, as a hash may.
     """
     try:
-        return column(array.cast(pa.int64()))
+        return from_scalars(array.cast(pa.int64()))
     except pa.ArrowInvalid:
-        return column(array.cast(pa.decimal128(20)).cast(pa.string()))
+        return from_scalars(array.cast(pa.decimal128(20)).cast(pa.string()))
 
 
 def runs(numbers: Int64) -> Int64:

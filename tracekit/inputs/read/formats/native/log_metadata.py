@@ -12,7 +12,7 @@ from tracekit.trace.join import as_log
 from tracekit.trace.provenance.accounts import Account, accounts_from_json
 from tracekit.trace.run import Run
 from tracekit.trace.schema import VERSION, Type
-from tracekit.trace.trace import UNDECLARED, SetAside, SetAsides, Trace
+from tracekit.trace.trace import UNDECLARED, SetAsides, Trace
 
 TYPES = {*ARROW, JSON, KEY, Type.TEXT_OR_INT.value}
 KNOWN = ("run", "processes", "columns", "set_aside", "accounts")
@@ -149,12 +149,8 @@ class Metadata:
 
     def _take_set_aside(self, value: Any, at: str) -> None:
         try:
-            first = tuple(
-                SetAside(str(e["place"]), str(e["reason"]), str(e.get("text", "")), e.get("field"))
-                for e in value["first"]
-            )
-            self.set_aside = SetAsides({str(k): int(v) for k, v in value["counts"].items()}, first)
-        except ValueError, KeyError, TypeError, AttributeError, OverflowError:
+            self.set_aside = SetAsides.from_json(value)
+        except ValueError:
             raise _malformed(
                 "set_aside", value, '{"counts": {reason: count}, "first": [...]}', at
             ) from None

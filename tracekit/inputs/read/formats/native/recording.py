@@ -222,14 +222,8 @@ class _FileReader:
         for start in range(0, len(texts), BATCH):
             rows: list[Any] = parse_lines(texts[start : start + BATCH])
             numbers = list(range(piece.line + start, piece.line + start + len(rows)))
-            if not ambiguous and all(type(row) is dict and "kind" in row for row in rows):
-                self._classify_bad_line(rows[0])
-                self.metadata.event()
-                self.last = rows[-1]
-            else:
-                rows, numbers = self._separate_events(
-                    ParsedLines(numbers, texts[start : start + BATCH], rows, ambiguous)
-                )
+            lines = ParsedLines(numbers, texts[start : start + BATCH], rows, ambiguous)
+            rows, numbers = self._separate_events(lines)
             names = dict.fromkeys(name for keys in dict.fromkeys(map(tuple, rows)) for name in keys)
             self._add(np.array(numbers, np.int64), names, partial(_values_of, rows), {})
 

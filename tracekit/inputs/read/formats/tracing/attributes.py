@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import count
 from tracekit.history.canonical import json_text
-from tracekit.trace.columns import AnyColumn, Column, from_arrow
+from tracekit.trace.columns import AnyColumn, Column, from_scalars
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import vocabularies
 
@@ -67,8 +67,7 @@ class Attributes:
         types = {array.type for array in arrays}
         if len(types) > 1:
             arrays = [array.cast(pa.string()) for array in arrays]
-        column = from_arrow(pa.chunked_array(arrays))
-        assert isinstance(column, Column), "attributes are scalars, or text"
+        column = from_scalars(pa.chunked_array(arrays))
         where = place[np.concatenate(at)]
         there = where >= 0
         values = np.full(events, -1 if column.texts is not None else 0, column.array.dtype)

@@ -12,6 +12,7 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.inputs.open.wrappers.otlp_values import objects_in
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format
@@ -55,8 +56,8 @@ def read(path: Path) -> list[Trace]:
 
     def document(value: Any, line: int) -> None:
         traces = value.get("data", [value]) if isinstance(value, dict) else value
-        for trace in traces if isinstance(traces, list) else ():
-            processes = trace.get("processes") if isinstance(trace, dict) else None
+        for trace in objects_in(traces):
+            processes = trace.get("processes")
             if isinstance(processes, dict) and isinstance(trace.get("spans"), list):
                 places = {
                     name: spans.place(*_process(process)) for name, process in processes.items()
@@ -85,9 +86,7 @@ def _process(process: Any) -> tuple[str, str]:
 
 
 def _tags(value: dict[str, Any]) -> dict[str, Any]:
-    tags = value.get("tags")
-    objects = [tag for tag in tags if isinstance(tag, dict)] if isinstance(tags, list) else []
-    return {str(tag.get("key")): tag.get("value") for tag in objects}
+    return {str(tag.get("key")): tag.get("value") for tag in objects_in(value.get("tags"))}
 
 
 def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], int]) -> None:
@@ -95,9 +94,7 @@ def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], in
     tags_by_span = [_tags(value) for value in values]
     parents = []
     for row, (value, tags) in enumerate(zip(values, tags_by_span, strict=True), spans.count):
-        listed = value.get("references")
-        references = [r for r in listed if isinstance(r, dict)] if isinstance(listed, list) else []
-
+        references = objects_in(value.get("references"))
         # The parent is the first reference within the span's own trace, preferably a CHILD_OF.
         # The other references become links.
         references.sort(key=lambda reference: reference.get("refType") != "CHILD_OF")

@@ -63,7 +63,16 @@ class Batch[T: Sized]:
 Records = Batch[list[dict[str, Any]]]
 
 
-def read_records(
+def loads(text: bytes) -> Any:
+    """Parses JSON, or returns None if it is invalid."""
+    try:
+        return parse_json(text)
+    except ValueError:
+        decoded = valid_utf8(text)
+        return loads(decoded) if decoded != text else None
+
+
+def read_records[T: Sized = list[dict[str, Any]]](
     path: Path,
     key: str,
     document: Callable[[Any, int], object],
@@ -71,7 +80,9 @@ def read_records(
     block: int = BLOCK,
     *,
     may_be_unclosed: bool = False,
-) -> Iterator[Records]:
+    parse: Callable[[bytes], T | None] = loads,
+    batch: int = BATCH,
+) -> Iterator[Batch[T]]:
     """Yields batches of the objects in all arrays named `key`. O(bytes).
 
     It skips what is invalid or truncated.
@@ -82,35 +93,15 @@ def read_records(
     document: called at the end of each document with its value and line. The records in it are
         replaced by the numbers of their runs: ``{"spans": [0, 1]}``.
     may_be_unclosed: a document that lacks its end is not reported.
+    parse: gets a JSON array of about `batch` bytes, and returns None if it is invalid.
 
     Raises
     ------
     TracekitError: TK101 if the file cannot be read, TK202 if its compressed data are damaged.
     """
-    return read_batches(
-        path, key, document, rejects, loads, BATCH, block, may_be_unclosed=may_be_unclosed
-    )
-
-
-def read_batches[T: Sized](
-    path: Path,
-    key: str,
-    document: Callable[[Any, int], object],
-    rejects: Rejects,
-    parse: Callable[[bytes], T | None],
-    batch: int,
-    block: int = BLOCK,
-    *,
-    may_be_unclosed: bool = False,
-) -> Iterator[Batch[T]]:
-    """Does what `read_records` does with a custom parser.
-
-    parse: gets a JSON array of about `batch` bytes, and returns None if it is invalid.
-    """
     reader = _Reader(key.encode(), document, rejects, may_be_unclosed)
     with closing(open_stream(path)) as stream:
         text = read_block(stream, block, path)
-        size = block
         reader.by_line = _is_by_line(text)
         while text:
             rest = reader.take(text)
@@ -298,15 +289,6 @@ def _split_records(piece: bytes, records: int) -> list[bytes | None]:
     if len(texts) == records:
         return [text if loads(b"[%b]" % text) else None for text in texts]
     return [None] * records
-
-
-def loads(text: bytes) -> Any:
-    """Parses JSON, or returns None if it is invalid."""
-    try:
-        return parse_json(text)
-    except ValueError:
-        decoded = valid_utf8(text)
-        return loads(decoded) if decoded != text else None
 
 
 def _close_brackets(text: bytes) -> bytes:

@@ -26,7 +26,7 @@ from tracekit.inputs.open.wrappers.otlp_values import (
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format
-from tracekit.inputs.read.formats.tracing.json_records import OTHER_SIGNALS, loads, read_batches
+from tracekit.inputs.read.formats.tracing.json_records import OTHER_SIGNALS, loads, read_records
 from tracekit.inputs.read.formats.tracing.messages import JsonMessages
 from tracekit.inputs.read.formats.tracing.otlp import BATCH, add_spans
 from tracekit.inputs.read.formats.tracing.spans import Spans, no_spans
@@ -78,8 +78,8 @@ def read(path: Path) -> list[Trace]:
                     place_of_run.update(dict.fromkeys(_numbers(scope.get("spans")), place))
 
     with collector_paused():
-        for records in read_batches(
-            path, "spans", document, spans.rejects, JsonMessages.parse, BATCH
+        for records in read_records(
+            path, "spans", document, spans.rejects, parse=JsonMessages.parse, batch=BATCH
         ):
             add_spans(spans, records.values, records.run, records.line, _decode)
             runs = max(runs, int(records.run.max(initial=-1)) + 1)

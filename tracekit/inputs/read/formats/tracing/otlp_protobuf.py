@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import IO, Any
+from typing import IO
 
 import numpy as np
 lazy from google.protobuf.message import DecodeError
@@ -23,6 +23,7 @@ lazy from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 lazy from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans
 
 from tracekit.inputs.open.files import open_binary, read_block
+from tracekit.inputs.open.wrappers.otlp_requests import ProtobufStream
 from tracekit.inputs.open.wrappers.otlp_values import (
     occurs_in,
     protobuf_attributes,
@@ -45,10 +46,8 @@ RESOURCE_SPANS = 1
 RESOURCE = 1
 SCOPE_SPANS = 2
 SPANS = 2
-# Bytes of spans parsed at once, and the size above which a single span's length is considered
-# damaged.
 PIECE = 1 << 20
-MAX_SPAN = 1 << 28
+"""Bytes of spans parsed at once."""
 DAMAGED = "the protobuf message at this byte is damaged"
 LOSS = "tracekit.spans_lost"
 """The attribute of an empty resource, with which tracekit's receiver notes that it has refused
@@ -84,18 +83,12 @@ def read(path: Path) -> list[Trace]:
     return [spans.trace(path, "OpenTelemetry", NAME)]
 
 
-class _Damaged(Exception):
-    """The position of the next field is unknown, so nothing more can be read."""
-
-
-class _Reader:
+class _Reader(ProtobufStream):
     """Walks through requests, resources and scopes, and collects their spans."""
 
     def __init__(self, stream: IO[bytes], path: Path, spans: Spans) -> None:
-        self.stream = stream
-        self.path = path
+        super().__init__(stream, path)
         self.spans = spans
-        self.offset = 0
         self.places: list[int] = []  # one per resource, which may be written after its spans
         self.waiting = bytearray()  # concatenated scopes parse as one scope with all their spans
         self.owners: list[int] = []
@@ -105,16 +98,16 @@ class _Reader:
             while first := read_block(self.stream, 1, self.path):
                 self.offset += 1
                 if first[0] == RESOURCE_SPANS << 3 | 2:
-                    self._resource(self._varint())
+                    self._resource(self.varint())
                     continue
-                for number, size in self._fields(int.from_bytes(first + self._take(3))):
+                for number, size in self._fields(int.from_bytes(first + self.take(3))):
                     if number == RESOURCE_SPANS:
                         self._resource(size)
                     else:
                         self._skip(
                             self.offset, "a part of the request at this byte has an unknown type"
                         )
-        except _Damaged:
+        except EOFError:
             self._skip(self.offset, "the file is cut off or damaged from this byte on")
         self._flush()
         self.spans.resolve_places(np.array(self.places, np.int64))
@@ -123,20 +116,24 @@ class _Reader:
         self.places.append(-1)
         for number, size in self._fields(length):
             if number == RESOURCE:
-                for resource in self._parse(Resource, size):
-                    named = protobuf_attributes(resource)
-                    if LOSS in named:
-                        self._skip(
-                            self.offset - size,
-                            "the receiver refused a request, so spans are missing",
-                        )
-                    self.places[-1] = self.spans.place(*service_of(named))
+                self._name_resource(self.take(size))
             elif number == SCOPE_SPANS and size <= PIECE:
-                self._scope(self._take(size))
+                self._scope(self.take(size))
             elif number == SCOPE_SPANS:
                 for inner, part in self._fields(size):
                     if inner == SPANS:
-                        self._scope(_as_field(SPANS, self._take(part)))
+                        self._scope(_as_field(SPANS, self.take(part)))
+
+    def _name_resource(self, data: bytes) -> None:
+        start = self.offset - len(data)
+        try:
+            named = protobuf_attributes(Resource.FromString(data))
+        except DecodeError:
+            self._skip(start, DAMAGED)
+            return
+        if LOSS in named:
+            self._skip(start, "the receiver refused a request, so spans are missing")
+        self.places[-1] = self.spans.place(*service_of(named))
 
     def _scope(self, data: bytes) -> None:
         """Gathers a scope's spans.
@@ -165,40 +162,17 @@ class _Reader:
         """
         end = self.offset + length
         while self.offset < end:
-            tag = self._varint()
-            size = self._varint()
+            tag = self.varint()
+            size = self.varint()
             after = self.offset + size
             if tag & 7 != 2 or after > end:  # all fields of the outer messages are length-delimited
-                raise _Damaged
+                raise EOFError
             yield tag >> 3, size
-            self._take(after - self.offset)
-
-    def _parse(self, message: Any, size: int) -> list[Any]:
-        """Returns a list with the next message, or an empty list if it is damaged."""
-        try:
-            return [message.FromString(self._take(size))]
-        except DecodeError:
-            self._skip(self.offset - size, DAMAGED)
-            return []
+            self.take(after - self.offset)
 
     def _skip(self, offset: int, reason: str) -> None:
         self.spans.rejects.total += 1
         self.spans.rejects.add(offset, reason)
-
-    def _varint(self) -> int:
-        number = 0
-        for shift in range(0, 64, 7):
-            (byte,) = self._take(1)
-            number |= (byte & 0x7F) << shift
-            if byte < 0x80:
-                return number
-        raise _Damaged
-
-    def _take(self, size: int) -> bytes:
-        if size > MAX_SPAN or len(data := read_block(self.stream, size, self.path)) < size:
-            raise _Damaged
-        self.offset += size
-        return data
 
     def _gather(self, scope: ScopeSpans) -> None:
         # after this, serializing writes only fields of the right types

@@ -34,7 +34,7 @@ from tracekit.order.messages.matching import match
 from tracekit.order.program import ProgramOrder
 from tracekit.order.spans import Family, SpanKind
 from tracekit.trace.building.assemble import assemble, file_order
-from tracekit.trace.columns import AnyColumn, Column, numbers_of
+from tracekit.trace.columns import AnyColumn, Column, from_scalars, numbers_of
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -219,15 +219,8 @@ def _time(value: Any) -> int:
     return number if abs(number) < MAX_TIME else NO_TIME
 
 
-def _index_in(texts: pa.Array, among: pa.Array, otherwise: int) -> Int64:
-    """Returns the index of each string in `among`, or `otherwise`."""
-    return numbers_of(pc.fill_null(pc.index_in(texts, among), otherwise)).astype(np.int64)
-
-
 def _text(arrays: list[pa.Array]) -> Column:
-    encoded = pa.concat_arrays(arrays).dictionary_encode()
-    codes = numbers_of(encoded.indices.fill_null(-1))
-    return Column(codes, codes >= 0 if encoded.null_count else None, encoded.dictionary)
+    return from_scalars(pa.concat_arrays(arrays))
 
 
 @immutable
@@ -379,11 +372,11 @@ class _TraceMaker:
         place = np.full(self.spans.count, -1)
         place[self.kept] = np.arange(len(self.kept))
         traces, ids = (
-            _index_in(pc.ascii_lower(texts(names)), self.text[column].texts, -1)
+            pc.index_in(pc.ascii_lower(texts(names)), self.text[column].texts).fill_null(-1)
             for names, column in ((trace, "trace"), (span, "id"))
         )
         receiver = place[np.array(owner, np.int64)]
-        sender = self.family.find(traces, ids)
+        sender = self.family.find(np.asarray(traces, np.int64), np.asarray(ids, np.int64))
         kind = self.family.kind
         carried = (receiver >= 0) & (sender >= 0) & (sender != receiver)
         carried &= (kind[sender] == SpanKind.PRODUCER) | (kind[receiver] == SpanKind.CONSUMER)
