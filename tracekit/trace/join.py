@@ -94,7 +94,7 @@ def _without_index(trace: Trace, *notes: str) -> Trace:
     return replace(without_columns(trace, ["index"]), inferred=inferred)
 
 
-def join(traces: Sequence[Trace]) -> Trace:
+def join(traces: Sequence[Trace], *, is_asked: bool = False, by_time: bool = False) -> Trace:
     """Concatenates the logs of an execution's processes.
 
     O(n) for n events, and O(n p) for their clocks.
@@ -107,28 +107,20 @@ def join(traces: Sequence[Trace]) -> Trace:
     - Logs with the same file name keep their folders in `source`.
     - Each log is a source of times; see `tracekit.trace.origins.time_sources`.
 
+    Parameters
+    ----------
+    is_asked: whether the user says that the logs are one run. They may then name different systems,
+        and times order a process's events if its logs record no `seq`.
+    by_time: whether the user says that they do so even if those logs overlap.
+
     Raises
     ------
     TracekitError: TK207 if the vector clocks are too large, TK208 if a process is in two unrelated
         logs, TK209 if the logs declare different runs.
     """
-    return _join(traces, is_asked=False)
-
-
-def join_as_asked(traces: Sequence[Trace], *, by_time: bool = False) -> Trace:
-    """Does what `join` does for logs that the user says are one run.
-
-    They may name different systems, and times order a process's events if its logs record no `seq`.
-
-    by_time: whether the user says that they do so even if those logs overlap.
-    """
-    return _join(traces, is_asked=True, by_time=by_time)
-
-
-def _join(traces: Sequence[Trace], *, is_asked: bool, by_time: bool = False) -> Trace:
     if len(traces) == 1:
         return traces[0]
-    join_again = partial(_join, is_asked=is_asked, by_time=by_time)
+    join_again = partial(join, is_asked=is_asked, by_time=by_time)
     guesses = joint_guesses(traces, join_again)
     if combine := next((trace.fragment.combine for trace in traces if trace.fragment), None):
         fragments = [
@@ -200,7 +192,7 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
         complete=all(trace.complete for trace in traces),
         numbered=all(trace.numbered for trace in traces),
         closed=frozenset(with_events.keys()).difference(*in_incomplete_logs),
-        path=", ".join(Path(trace.path or "a trace").name for trace in traces),
+        path=joint_path(traces),
         inferred=about_whole_run((guesses.get(phrase, phrase) for phrase in inferred), accounts),
         accounts=joint_accounts(accounts),
     )
@@ -256,7 +248,7 @@ def _refuse_spans(traces: Sequence[Trace]) -> None:
         raise TracekitError(
             "TK240",
             "these span files cannot be joined",
-            at=", ".join(t.path or "a trace" for t in numbered),
+            at=_paths(numbered),
             help=(
                 "analyze them with --separate; tracekit explain TK240 says which files can be "
                 "merged"
@@ -322,6 +314,18 @@ def _list(names: Sequence[str]) -> str:
 
 def _paths(traces: Iterable[Trace]) -> str:
     return ", ".join(trace.path or "a trace" for trace in traces)
+
+
+def joint_path(traces: Iterable[Trace]) -> str:
+    """Returns the `path` of the run that some logs make up."""
+    return ", ".join(Path(trace.path or "a trace").name for trace in traces)
+
+
+def with_accounts_of(traces: Sequence[Trace], merged: Trace) -> Trace:
+    """Gives a run that a format has built anew the accounts and the skipped input of its logs."""
+    accounts = tuple(account for trace in traces for account in trace.accounts)
+    skipped = sum((trace.set_aside for trace in traces), SetAsides())
+    return replace(merged, accounts=accounts, set_aside=skipped + merged.set_aside)
 
 
 def _require_continuation(traces: Sequence[Trace], exempt: set[str]) -> None:

@@ -804,6 +804,13 @@ def having(trace: Trace, *names: str) -> NDArray[np.bool_]:
     return chosen
 
 
+def event_lines(trace: Trace) -> NDArray[np.int64]:
+    """Returns the column `line`, which every reader of a foreign format writes."""
+    line = trace.get("line")
+    assert line is not None, "the reader numbers the lines"
+    return line.array.astype(np.int64, copy=False)
+
+
 def _with_declarations(trace: Trace, inside: NDArray[np.bool_]) -> Trace:
     """Repeats each process's latest declarations at its first event inside a window."""
     rows = np.flatnonzero(inside)

@@ -107,10 +107,3 @@ def doubt(
         [other],
         plain="the log can be read in pieces",
     )
-
-
-def event_lines(trace: Trace) -> Int64:
-    """Returns the column `line`, which every reader of a foreign format writes."""
-    line = trace.get("line")
-    assert line is not None, "the reader numbers the lines"
-    return line.array

@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, inverse_permutation, isin
 from tracekit.base.statements import Key, key_of
-from tracekit.inputs.chunked.adapter import Reading, event_lines
+from tracekit.inputs.chunked.adapter import Reading
 from tracekit.inputs.chunked.mapped import Mapped
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.open.text import clean_text, head_of
@@ -28,7 +28,7 @@ from tracekit.inputs.recognize.detection import recognise
 from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.join import without_line_order
-from tracekit.trace.trace import Trace, without_columns
+from tracekit.trace.trace import Trace, event_lines, without_columns
 from tracekit.vocabulary.dht import EVENTUAL
 
 

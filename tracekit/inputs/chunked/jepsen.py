@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.base.statements import Assumed, Key, code_of, key_of
-from tracekit.inputs.chunked.adapter import Adapter, Reading, event_lines
+from tracekit.inputs.chunked.adapter import Adapter, Reading
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.totals import statement_from, statement_to_json
 from tracekit.inputs.open.memory_files import MemoryPath, Tree
@@ -24,7 +24,7 @@ from tracekit.inputs.read.formats.jepsen.store import log_beside
 from tracekit.trace.columns import matching
 from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.schema import NEMESIS
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, event_lines
 
 OPENING = 1 << 15
 """A shorter history is read again from its start with each raw chunk, since a few lines say too

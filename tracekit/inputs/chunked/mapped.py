@@ -9,7 +9,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, concat, isin, unique
 from tracekit.base.statements import Assumed
-from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt, event_lines
+from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt
 from tracekit.inputs.chunked.context import first_and_last
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.totals import SO_FAR
@@ -28,7 +28,7 @@ from tracekit.inputs.read.tables.header import Header
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, event_lines
 
 MAX_LOOKAHEAD = 1 << 18
 MAX_SHAPE = 500

@@ -13,7 +13,6 @@ from tracekit.base.statements import facts_of
 from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.trace.columns import Column
-from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.provenance.guesses import with_evidence
 from tracekit.trace.provenance.marks import SAMPLED, left_out_at
 from tracekit.trace.trace import SetAsides, Trace
@@ -91,13 +90,6 @@ class RawChunk:
         place = rf"(?<!\S){re.escape(self.name)}:(\d{{1,18}})"
         return re.sub(place, lambda match: "{}:{}".format(*self.place_of(int(match[1]))), text)
 
-    def _relocate_account(self, account: Account) -> Account:
-        shapes = tuple(
-            replace(shape, place=self.relocate_text(shape.place)) for shape in account.shapes
-        )
-        uses = tuple(replace(use, place=self.relocate_text(use.place)) for use in account.templates)
-        return replace(account, source=self.file, shapes=shapes, templates=uses)
-
     def relocate(self, trace: Trace, *, has_own_lines: bool) -> Trace:
         """Makes the events of the new lines, and the metadata, point at the log."""
         columns = dict(trace.columns)
@@ -105,7 +97,9 @@ class RawChunk:
         if not has_own_lines and (line := trace.get("line")) is not None:
             columns["line"] = Column(line.array.astype(np.int64) + self.shift)
             columns["source"] = constant(self.file, len(trace))
-        accounts = tuple(map(self._relocate_account, trace.accounts))
+        accounts = tuple(
+            replace(one.with_places(moved), source=self.file) for one in trace.accounts
+        )
         skipped = tuple(replace(entry, place=moved(entry.place)) for entry in trace.set_aside.first)
         run = trace.run
         if left_out := facts_of(run.other.get(SAMPLED, "")).get("line"):

@@ -179,9 +179,7 @@ def _relocate(trace: Trace, origins: Mapping[str, Origin]) -> Trace:
 
     accounts = []
     for account in trace.accounts:
-        shapes = [replace(shape, place=original_place(shape.place)) for shape in account.shapes]
-        templates = [replace(use, place=original_place(use.place)) for use in account.templates]
-        located = replace(account, shapes=tuple(shapes), templates=tuple(templates))
+        located = account.with_places(original_place)
         if origin := origins.get(account.source):
             unit = origin.unit or account.unit
             notes = (*account.notes, origin.note) if origin.note else account.notes

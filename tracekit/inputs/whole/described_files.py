@@ -6,6 +6,7 @@ A template that is wrong for one of them is wrong for all.
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from tracekit.errors import ErrorKind, TracekitError
@@ -95,11 +96,5 @@ def _in_folder(place: str, file: Path) -> str:
 
 def _with_folder(log: Trace, file: Path) -> Trace:
     """Makes the places in READ say which of the files with one name they are in."""
-    accounts = []
-    for account in log.accounts:
-        shapes = tuple(
-            replace(shape, place=_in_folder(shape.place, file)) for shape in account.shapes
-        )
-        uses = tuple(replace(use, place=_in_folder(use.place, file)) for use in account.templates)
-        accounts.append(replace(account, shapes=shapes, templates=uses))
+    accounts = (account.with_places(partial(_in_folder, file=file)) for account in log.accounts)
     return replace(log, accounts=tuple(accounts))

@@ -72,8 +72,7 @@ def _as_events(trace: Trace, rows: Int64) -> Events:
         column = trace.get(name)
         if column is not None and column.array.dtype == np.int64:
             columns[name] = Values.of_column(column, len(trace)).map(int)
-    order = order_by(rows)
-    return Events(rows[order], {name: values.take(order) for name, values in columns.items()})
+    return Events(rows, columns).take(order_by(rows))
 
 
 def _read_some(path: Path, mapping: MappingFile, data: bytes, rows: Int64, kept: Events) -> Trace:

@@ -57,7 +57,6 @@ lazy from tracekit.inputs.recognize.server_logs import ServerLogs
 lazy from tracekit.inputs.whole.described_files import read_described_logs
 lazy from tracekit.inputs.whole.unread import add_proposal
 lazy from tracekit.inputs.whole.user_function import read_with_function
-lazy from tracekit.trace.join import join_as_asked
 lazy from tracekit.trace.origins.several_tests import as_one_test, split_into_tests
 
 if TYPE_CHECKING:
@@ -531,7 +530,7 @@ def _files_of(logs: Origins) -> tuple[str, ...]:
 def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     """Joins the logs of one run, and applies what the user declares about it.
 
-    is_asked: see `join_as_asked`.
+    is_asked: see `tracekit.trace.join.join`.
     """
     files = _files_of(logs)
     settings = config.settings(*files)
@@ -570,9 +569,7 @@ def join_aligned(logs: list[Trace], *, is_asked: bool = False, by_time: bool = F
     )
     from tracekit.trace.join import join
 
-    if is_asked:
-        return join_as_asked(align(logs), by_time=by_time)
-    return join(align(logs))
+    return join(align(logs), is_asked=is_asked, by_time=by_time)
 
 
 def _propose_mapping(errors: Mapping[str, TracekitError], files: Files) -> None:

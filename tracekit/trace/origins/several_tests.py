@@ -22,7 +22,7 @@ from tracekit.trace.origins.runner_tests import (
 from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.provenance.marks import ONE_OF_SEVERAL, SEVERAL_TESTS
 from tracekit.trace.run import Run
-from tracekit.trace.trace import RUN_SEQ, WEIGHT, Trace
+from tracekit.trace.trace import RUN_SEQ, WEIGHT, Trace, event_lines
 
 LINE_BITS = 40
 
@@ -46,7 +46,7 @@ class SeveralTests:
 
     def find_stretches(self, trace: Trace) -> Int64:
         """Returns the stretch of each event."""
-        return np.maximum(np.searchsorted(self.starts, _get_lines(trace), "right") - 1, 0)
+        return np.maximum(np.searchsorted(self.starts, event_lines(trace), "right") - 1, 0)
 
     def stored_in(self, trace: Trace) -> Trace:
         """Returns a trace that is marked with these tests."""
@@ -105,20 +105,14 @@ def _select(several: SeveralTests, is_kept: Bool, trace: Trace) -> Trace:
 def with_names_from(whole: Trace, part: Trace) -> Trace:
     """Gives each event of a part the name that the event of its line has in the whole run."""
     codes = np.array([whole.process_code(name) for name in part.processes], np.int64)
-    places = codes[part.process] << LINE_BITS | _get_lines(part)
-    known = whole.process.astype(np.int64) << LINE_BITS | _get_lines(whole)
+    places = codes[part.process] << LINE_BITS | event_lines(part)
+    known = whole.process.astype(np.int64) << LINE_BITS | event_lines(whole)
     order = order_by(known, whole.seq)
     # One line may give several events.
     positions = np.searchsorted(known[order], places) + ordinals(places, part.seq)
     numbers = whole.run_seq[order[np.minimum(positions, len(order) - 1)]]
     part = replace(part, columns={**part.columns, RUN_SEQ: Column(numbers)})
     return replace(part, run=part.run.with_mark(ONE_OF_SEVERAL))
-
-
-def _get_lines(trace: Trace) -> Int64:
-    lines = trace.get("line")
-    assert lines is not None, "see `can_separate`"
-    return lines.array.astype(np.int64)
 
 
 def split_into_tests(trace: Trace) -> list[Trace]:

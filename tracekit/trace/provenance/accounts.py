@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import KW_ONLY, field, replace
 from itertools import pairwise
 from typing import Any
@@ -185,6 +185,12 @@ class Account:
     def with_notes(self, notes: Iterable[str]) -> Account:
         """Returns the account with some more notes."""
         return replace(self, notes=(*self.notes, *notes))
+
+    def with_places(self, move: Callable[[str], str]) -> Account:
+        """Returns the account with another ``file:line`` for each of its examples."""
+        shapes = tuple(replace(shape, place=move(shape.place)) for shape in self.shapes)
+        uses = tuple(replace(use, place=move(use.place)) for use in self.templates)
+        return replace(self, shapes=shapes, templates=uses)
 
     @property
     def is_described(self) -> bool:

@@ -316,15 +316,10 @@ class JsonColumn:
         unfilled = codes
         for part, own in zip(parts, owned, strict=True):
             out, unfilled = np.split(unfilled, [len(part.kind)])
-            if len(own) == len(out):
-                out[:] = integers[places[: len(own)]]
-            elif (part.kind == TEXT).all():
-                texts.take(part.number, out=out, mode="clip")
-            else:
-                out[:] = np.take(texts, part.number, mode="clip") if len(texts) else -1
-                out[part.kind == NULL] = -1
-                out[part.kind == INTEGER] = integers[places[: len(own)]]
-                out[part.kind == OTHER] = rest[part.number[part.kind == OTHER]]
+            out[:] = np.take(texts, part.number, mode="clip") if len(texts) else -1
+            out[part.kind == NULL] = -1
+            out[part.kind == INTEGER] = integers[places[: len(own)]]
+            out[part.kind == OTHER] = rest[part.number[part.kind == OTHER]]
             texts = texts[len(part.texts) :]
             places = places[len(own) :]
             rest = rest[len(part.others) :]

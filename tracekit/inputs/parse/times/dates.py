@@ -254,7 +254,7 @@ def iso_column(texts: pa.StringArray) -> pa.Array:
     return pa.array(times, mask=None if valid.all() else ~valid)
 
 
-def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64 | slice, Bytes]]:
+def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64, Bytes]]:
     """Yields each valid layout's match, the rows that have it, and their digits.
 
     The digits have shape (rows, length).
@@ -265,16 +265,6 @@ def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64 |
     digits *= (digits < 10).view(np.uint8)
     masked = characters - digits
     offsets = offsets - offsets[0]
-    length = offsets[1]
-    if (
-        length
-        and (np.diff(offsets) == length).all()
-        and np.array_equal(masked[length:], masked[:-length])
-    ):
-        if match := _ISO.fullmatch(masked[:length].tobytes()):  # the usual case needs no grouping
-            yield match, slice(None), digits.reshape(-1, length)
-        return
-
     layouts = pa.Array.from_buffers(
         pa.binary(), len(texts), [None, pa.py_buffer(offsets), pa.py_buffer(masked)]
     )

@@ -362,7 +362,7 @@ class _Trial:
             for unit in ("ns", "us", "ms", "s"):
                 scale = (UNITS[unit] / UNITS[chosen]) ** exponent
                 may_end_overlaps = scale < 1 and is_crowded and not self.is_anonymous
-                if not is_duration and unit != chosen and unit == self._stated_unit("duration"):
+                if not is_duration and unit != chosen and unit == self._stated_unit():
                     evidence = "the durations are in that unit"
                 elif round(scale) == 1000 and not self.overlaps(stamp, scale):
                     evidence = "the calls would still not overlap"
@@ -377,8 +377,8 @@ class _Trial:
             if readings:
                 yield OpenQuestion("unsure", target, readings)
 
-    def _stated_unit(self, target: str) -> str | None:
-        (path,) = self.sources(target)
+    def _stated_unit(self) -> str | None:
+        (path,) = self.sources("duration")
         return None if self.log.has_guessed_unit(path) else self.log.units.get(path)
 
     def overlaps(self, stamp: str, scale: float) -> float:

@@ -30,7 +30,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.trace.builder import TraceBuilder
-from tracekit.trace.join import as_log
+from tracekit.trace.join import as_log, joint_path, with_accounts_of
 from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.trace import NOT_AN_EVENT, Fragment, SetAsides, Trace, relocated
@@ -189,10 +189,8 @@ def _combine(files: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
     nodes = [node for fragment in fragments for node in fragment.covers]
     if len(set(nodes)) < len(nodes):  # `join` says what is wrong with that
         return [*(replace(trace, fragment=None) for trace in files), *others]
-    path = ", ".join(Path(trace.path or "").name for trace in files)
-    whole = relocated(
-        _replay([event for fragment in fragments for event in fragment.contents], path), files
-    )
+    events = [event for fragment in fragments for event in fragment.contents]
+    whole = relocated(_replay(events, joint_path(files)), files)
     declared = {
         name: ends
         for trace in files
@@ -202,16 +200,7 @@ def _combine(files: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
     run = replace(
         files[0].run, undecidable=whole.run.undecidable, coverage={**whole.run.coverage, **declared}
     )
-    accounts = tuple(account for trace in files for account in trace.accounts)
-    return [
-        replace(
-            whole,
-            run=run,
-            accounts=accounts,
-            set_aside=sum((t.set_aside for t in files), SetAsides()),
-        ),
-        *others,
-    ]
+    return [with_accounts_of(files, replace(whole, run=run, set_aside=SetAsides())), *others]
 
 
 def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:

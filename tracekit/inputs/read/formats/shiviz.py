@@ -122,7 +122,7 @@ def read(path: Path) -> list[Trace]:
         name = f"{path}#{number}" if len(stretches) > 1 else str(path)
         rejects = _ledger(path, data, feeds, stretches, number)
         rejects.use_between(*(np.searchsorted(feeds, matches.spans - (0, 1)) + 1).T)
-        skip_unmatched_lines(data, begin, end, matches.spans, feeds, rejects, NOT_MATCHED)
+        skip_unmatched_lines(data, begin, end, matches.spans, feeds, rejects)
         run = Run(other={"execution": label}) if label else Run()
         traces.append(
             rejects.close(_trace(path, name, matches, feeds, rejects, run, inferred), CLUES)
@@ -363,7 +363,7 @@ FORMAT = Format(
 
 
 def skip_unmatched_lines(
-    data: bytes, begin: int, end: int, matched: Int64, feeds: Int64, rejects: Rejects, reason: str
+    data: bytes, begin: int, end: int, matched: Int64, feeds: Int64, rejects: Rejects
 ) -> None:
     """Records as skipped the non-blank lines that no match touches."""
     starts = np.concatenate([[begin], feeds[(feeds >= begin) & (feeds < end)] + 1])
@@ -383,6 +383,6 @@ def skip_unmatched_lines(
     line_numbers = np.searchsorted(feeds, starts[skipped]) + 1
     rejects.add_many(
         line_numbers.tolist(),
-        reason,
+        NOT_MATCHED,
         lambda k: data[starts[skipped[k]] : ends[skipped[k]]].decode("utf-8", "replace"),
     )

@@ -4,7 +4,7 @@ Each other reading is the same log under a changed mapping.
 """
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -59,18 +59,13 @@ class Guesses:
 
         The wording must not depend on the log, so that the logs of a run share one guess.
         """
-        declare = self.advise(f"write {line}")
-        self.made.append(
-            Guess(
-                Assumed.READER,
-                chosen,
-                evidence,
-                declare,
-                others,
-                mapping=self.mapping.title,
-                **facts,
-            )
-        )
+        self._record(chosen, evidence, self.advise(f"write {line}"), others, **facts)
+
+    def _record(
+        self, chosen: str, evidence: str, declare: str, others: Sequence[Alternative], **facts: Any
+    ) -> None:
+        facts["mapping"] = self.mapping.title
+        self.made.append(Guess(Assumed.READER, chosen, evidence, declare, others, **facts))
 
     def other(self, reading: str, evidence: str, line: str, **changes: Any) -> Alternative:
         """Returns the reading in which some of the mapping's fields are changed as `line` says."""
@@ -120,22 +115,12 @@ class Guesses:
                     "drafted": target,
                     "unconfirmed": mapping.drafted,
                     DRAFT: mapping if mapping.drafted and not mapping.lines else None,
-                    "mapping": mapping.title,
                 }
                 if others and all(map(self._names_clients, others)):
                     facts["key"] = Key.ONE_CLIENT
                 elif others and all(map(_lacks_ends, others)):
                     facts["key"] = Key.ONLY_STARTS
-                self.made.append(
-                    Guess(
-                        Assumed.READER,
-                        chosen,
-                        "drafted",
-                        self.advise(confirm),
-                        alternatives,
-                        **facts,
-                    )
-                )
+                self._record(chosen, "drafted", self.advise(confirm), alternatives, **facts)
         self._add_omissions()
         self._add_rivals()
 
@@ -160,17 +145,7 @@ class Guesses:
             chosen = f"the mapping reads every {other.target} that the log records"
             plain = f"no line with {name_field(other.target)} was overlooked"
             others = [replace(alternative, declare=advice)]
-            self.made.append(
-                Guess(
-                    Assumed.READER,
-                    chosen,
-                    "drafted",
-                    advice,
-                    others,
-                    plain=plain,
-                    mapping=self.mapping.title,
-                )
-            )
+            self._record(chosen, "drafted", advice, others, plain=plain)
 
     def _add_rivals(self) -> None:
         advice = "say what the log is about with --check or --model"
@@ -179,18 +154,10 @@ class Guesses:
             for rival in self.mapping.rivals
         ]
         if others:
-            facts = {"mapping": self.mapping.title, RIVALS: True, "obvious": True}
-            self.made.append(
-                Guess(
-                    Assumed.READER,
-                    "the log's subject is the drafted one",
-                    "drafted",
-                    advice,
-                    others,
-                    plain="the log is about what it seems to be",
-                    **facts,
-                )
-            )
+            facts = {RIVALS: True, "obvious": True}
+            chosen = "the log's subject is the drafted one"
+            plain = "the log is about what it seems to be"
+            self._record(chosen, "drafted", advice, others, plain=plain, **facts)
 
     def _alternative(self, other: OtherReading) -> Alternative:
         delete = f"delete the line `{other.key}`"

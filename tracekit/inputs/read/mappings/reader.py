@@ -260,14 +260,9 @@ def _events(columns: dict[str, Values], sources: Sequence[Source], *, alone: boo
 
     Unless it is `alone`, rows without a process or kind are omitted.
     """
-    if alone:
-        places = np.arange(len(columns["kind"]))
-    else:
-        places = np.flatnonzero(columns["process"].present & columns["kind"].present)
-    events = Events(
-        places,
-        {target: values if alone else values.take(places) for target, values in columns.items()},
-    )
+    events = Events(np.arange(len(columns["kind"])), columns)
+    if not alone:
+        events = events.take(np.flatnonzero(columns["process"].present & columns["kind"].present))
     return reduce(Events.for_each, [source.target for source in sources if source.each], events)
 
 

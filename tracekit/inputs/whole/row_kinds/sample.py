@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool
 from tracekit.base.locations import parse_place
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
@@ -22,7 +22,7 @@ from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.account import CONTENT
 from tracekit.inputs.read.tables.as_text import SAMPLE
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import LABEL, OUTCOME_WORD, TIME_IS, Trace
+from tracekit.trace.trace import LABEL, OUTCOME_WORD, TIME_IS, Trace, event_lines
 from tracekit.vocabulary import summarize
 from tracekit.vocabulary.history import describe_step, meaning_of
 
@@ -82,7 +82,7 @@ class Sample:
         return joined_lines(records[1]) if records else text
 
     def _enter(self, trace: Trace, start: int) -> None:
-        lines = start + _list_lines(trace)
+        lines = start + event_lines(trace)
         is_response = ~trace.is_kind(Kind.INVOKE)
         self.outcomes[lines] = trace.kind
         self.outcomes[lines[is_response]] = trace.kind[is_response]
@@ -96,7 +96,7 @@ class Sample:
         """Says in plain words what the draft has made of a line."""
         number = int(np.searchsorted(self._starts, line)) - 1
         trace = self.traces[number]
-        rows = np.flatnonzero(_list_lines(trace) == line - self._starts[number]).tolist()
+        rows = np.flatnonzero(event_lines(trace) == line - self._starts[number]).tolist()
         rows.sort(key=lambda row: trace.kind[row] != Kind.INVOKE)
         process = trace.processes[trace.process[rows[0]]]
         who = f"process {process}" if process.isdecimal() else process
@@ -144,12 +144,6 @@ def _retell_call(trace: Trace, first: int, last: int) -> str:
     is_step = meaning_of(f) and (argument != "null" or f == "delete")
     done = describe_step(f, key, argument) if is_step else f"completed {spelled}"
     return done if result in (argument, "null") else f"{done} and got {shorten(result, 40)}"
-
-
-def _list_lines(trace: Trace) -> Int64:
-    column = trace.get("line")
-    assert column is not None, "a mapping gives each event its line"
-    return column.array.astype(np.int64)
 
 
 def _find_content(trace: Trace) -> Bool:

@@ -551,9 +551,7 @@ def replicas(log: LogColumns) -> Fields | None:
     update = log.named("replica.update")
     if not event or not update:
         return None
-    shows = log.table.column(event).among(
-        [w for w in log.words(event) if meaning(w, REPLICAS) == "replica.state"]
-    )
+    shows = _rows_meaning(log, event, REPLICAS, "replica.state")
     parts = _columns_of_states(log, shows)
     if not parts or (log.table.column(update).present & shows).any():
         return None

@@ -11,9 +11,8 @@ from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
-from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, isin, order_by, starts_run
+from tracekit.base.arrays import Int64, isin
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.lines import numbered_lines
@@ -96,6 +95,8 @@ def _trace(
     is_invoke = np.arange(2 * len(rows)) % 2 == 0
     time = numbers[:, 1:].reshape(-1)
     value = numbers[operation, 0]
+    # At equal times, ends come before starts. Equal events get equal ranks.
+    _, ranks = np.unique(2 * time + is_invoke, return_inverse=True)
 
     # A value that is added is an argument. Any other is a result, which only the completion has.
     is_adding = isin(methods, ADDING)[operation] if rows else np.zeros(0, np.bool_)
@@ -104,7 +105,7 @@ def _trace(
     columns = {
         "process": coded([f"op{line}" for line in lines.tolist()], operation),
         "kind": Column((~is_invoke).astype(np.int32), None, pa.array(["invoke", "ok"])),
-        "index": Column(_ranks(time, is_invoke)),
+        "index": Column(ranks),
         "time": Column(time),
         "f": coded([METHODS[method] for method in methods], operation),
         "value": Column(value, has_value),
@@ -122,15 +123,6 @@ def _trace(
         ),
     )
     return rejects.close(trace, Clues(suspect=r"\d\s+\d+\s*$"))
-
-
-def _ranks(time: Int64, invoke: NDArray[np.bool_]) -> Int64:
-    """Ranks the events by time, ends before starts. Equal events get equal ranks. O(n log n)."""
-    order = order_by(time, invoke)
-    new = starts_run(time[order], invoke[order])
-    ranks = np.empty(len(order), np.int64)
-    ranks[order] = np.cumsum(new) - 1
-    return ranks
 
 
 FORMAT = Format(

@@ -17,9 +17,9 @@ from tracekit.inputs.read.formats.tracing.span_table import SpanTable
 from tracekit.inputs.read.formats.tracing.spans import NO_TIME, TEXTS, TIMES, Spans
 from tracekit.order.spans import combined, text_codes
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.join import disambiguate_sources
+from tracekit.trace.join import disambiguate_sources, joint_path, with_accounts_of
 from tracekit.trace.origins.time_sources import with_sources_from
-from tracekit.trace.trace import SetAsides, Trace
+from tracekit.trace.trace import Trace
 
 DIGITS = {"trace": 32, "id": 16, "parent": 16}
 """The lengths of ids. Jaeger and Zipkin omit the leading zeros that OTLP writes."""
@@ -64,7 +64,7 @@ def _requests(trace: Trace) -> pa.Array:
 
 
 def _merge_spans(traces: Sequence[Trace]) -> Trace:
-    name = ", ".join(Path(trace.path or "a trace").name for trace in traces)
+    name = joint_path(traces)
     spans = Spans(Rejects(name))
     for trace in traces:
         _add(spans, SpanTable(trace))
@@ -76,13 +76,10 @@ def _merge_spans(traces: Sequence[Trace]) -> Trace:
     )
     coverage = dict.fromkeys(merged.processes, whole) if are_all_whole else {}
 
-    all_traces = (*traces, merged)
-    inferred = dict.fromkeys(phrase for trace in all_traces for phrase in trace.inferred)
+    inferred = dict.fromkeys(phrase for trace in (*traces, merged) for phrase in trace.inferred)
     return replace(
-        merged,
+        with_accounts_of(traces, merged),
         run=replace(traces[0].run, coverage=coverage),
-        set_aside=sum((trace.set_aside for trace in all_traces), SetAsides()),
-        accounts=tuple(account for trace in traces for account in trace.accounts),
         complete=all(trace.complete for trace in traces),
         inferred=tuple(inferred),
     )

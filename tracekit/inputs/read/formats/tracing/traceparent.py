@@ -33,10 +33,11 @@ from tracekit.order.program import ProgramOrder
 from tracekit.order.spans import combined, text_codes
 from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import Column, from_arrow, numbers_of
+from tracekit.trace.join import joint_path, with_accounts_of
 from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import NO_CONTEXT, SetAsides, Trace
+from tracekit.trace.trace import NO_CONTEXT, Trace
 
 NAME = "traceparent"
 SYSTEM = "W3C Trace Context"
@@ -123,7 +124,7 @@ def read(path: Path) -> list[Trace]:
         process = Values.of_texts(table["process"]).codes
         times = without_summer_time(numbers_of(table["time_ns"].combine_chunks()), process)
         table = table.set_column(table.column_names.index("time_ns"), "time_ns", pa.array(times))
-    trace = _trace(table, str(path), SetAsides(), one_file=True)
+    trace = _trace(table, str(path), one_file=True)
     return [rejects.close(trace, CLUES)]
 
 
@@ -146,16 +147,8 @@ def merge(traces: Sequence[Trace]) -> Trace:
         )
         for trace in traces
     ]
-    path = ", ".join(Path(trace.path or "a trace").name for trace in traces)
-    merged = _trace(
-        pa.concat_tables(tables),
-        path,
-        sum((t.set_aside for t in traces), SetAsides()),
-        one_file=False,
-    )
-    return replace(
-        merged, accounts=tuple(account for trace in traces for account in trace.accounts)
-    )
+    merged = _trace(pa.concat_tables(tables), joint_path(traces), one_file=False)
+    return with_accounts_of(traces, merged)
 
 
 def _find(lines: pa.Array, pattern: str) -> pa.Array:
@@ -167,7 +160,7 @@ def _times(texts: pa.Array, unit: str) -> pa.Array:
     return nanoseconds(values, unit).take(pa.array(values.codes, mask=~values.present))
 
 
-def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) -> Trace:
+def _trace(table: pa.Table, path: str, *, one_file: bool) -> Trace:
     timed = not table["time_ns"].null_count
     table = table.sort_by("time_ns") if timed else table
     columns = {
@@ -176,7 +169,7 @@ def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) 
         if table[name].null_count < len(table)
     }
     columns["kind"] = coded(["internal"], np.zeros(len(table), np.int64))
-    trace = assemble(columns, at=path, path=path, run=Run(system=SYSTEM), set_aside=set_aside)
+    trace = assemble(columns, at=path, path=path, run=Run(system=SYSTEM))
     if not timed and not one_file:
         return replace(
             trace,

@@ -90,12 +90,9 @@ def _one_event_per_channel(events: Events) -> Events:
     ]
     places, codes = events.spread(LISTED, list(map(len, parts)))
     senders = [name and re.split("-+>|→", name)[0] for some in parts for name, _ in some]
-    columns = {name: values.take(places) for name, values in events.columns.items()}
-    columns[SENDER] = Values.of(codes, senders).or_else(
-        columns.get(SENDER, Values.absent(len(places)))
-    )
-    columns[LISTED] = Values.of(codes, [messages for some in parts for _, messages in some])
-    return replace(events, rows=events.rows[places], columns=columns)
+    sender = Values.of(codes, senders).or_else(events.column(SENDER).take(places))
+    contents = Values.of(codes, [messages for some in parts for _, messages in some])
+    return events.take(places, {SENDER: sender, LISTED: contents})
 
 
 def _one_send_per_receiver(events: Events, processes: Sequence[str]) -> Events:
@@ -109,10 +106,7 @@ def _one_send_per_receiver(events: Events, processes: Sequence[str]) -> Events:
         pc.equal(peer.texts(), events.columns["process"].take(places).texts()).fill_null(False)
     )
     kept = np.flatnonzero(~(is_own & events.columns["peer"].among((EVERYONE,))[places]))
-    columns = {name: values.take(places[kept]) for name, values in events.columns.items()} | {
-        "peer": peer.take(kept)
-    }
-    return replace(events, rows=events.rows[places[kept]], columns=columns)
+    return events.take(places[kept], {"peer": peer.take(kept)})
 
 
 def _collect_messages(events: Events) -> Events:
@@ -124,19 +118,19 @@ def _collect_messages(events: Events) -> Events:
     gives that state.
     """
     columns = dict(events.columns)
-    absent = Values.absent(len(events.rows))
+    column = events.column
     rows = np.flatnonzero(columns["name"].among((CHANNEL_STATE, IN_CHANNEL)))
-    is_bare = ~(columns.get(LISTED, absent).present | columns.get("snapshot.value", absent).present)
+    is_bare = ~(column(LISTED).present | column("snapshot.value").present)
     marker_lines = events.rows[columns["name"].among((MARKER,))]
     is_implied = is_bare & isin(events.rows, marker_lines)
 
-    owner = columns.get(OWNER, absent).or_else(columns.get("process", absent))
+    owner = column(OWNER).or_else(column("process"))
     sources = [
         columns["name"],
-        columns.get("snapshot.item", absent),
+        column("snapshot.item"),
         owner,
-        columns.get(SENDER, absent),
-        columns.get("snapshot.id", absent),
+        column(SENDER),
+        column("snapshot.id"),
     ]
     cells = list(zip(*(source.take(rows).texts().to_pylist() for source in sources), strict=True))
     stated = {
@@ -149,7 +143,7 @@ def _collect_messages(events: Events) -> Events:
 
     noted = defaultdict[object, list[str]](list)
     lists: list[list[str] | None] = []
-    kept = np.ones(len(absent), np.bool_)
+    kept = np.ones(len(events.rows), np.bool_)
     takes_notes = IN_CHANNEL in columns["name"].labels
     for row, (name, item, process, sender, snapshot) in zip(rows.tolist(), cells, strict=True):
         kept[row] = not (is_implied[row] and (process, sender, snapshot) in stated)
@@ -161,17 +155,12 @@ def _collect_messages(events: Events) -> Events:
         else:
             lists.append(None)
 
-    codes = absent.codes.copy()
+    codes = np.full(len(kept), -1, np.int32)
     codes[rows] = np.arange(len(rows))
     if any(messages is not None for messages in lists):
-        columns[LISTED] = columns.get(LISTED, absent).or_else(Values.of(codes, lists))
+        columns[LISTED] = column(LISTED).or_else(Values.of(codes, lists))
 
-    kept_rows = np.flatnonzero(kept)
-    return replace(
-        events,
-        rows=events.rows[kept_rows],
-        columns={name: values.take(kept_rows) for name, values in columns.items()},
-    )
+    return replace(events, columns=columns).take(np.flatnonzero(kept))
 
 
 def _snapshot_ids(columns: Mapping[str, Values], target: str) -> Values:

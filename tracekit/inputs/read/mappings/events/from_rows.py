@@ -55,6 +55,11 @@ class Events:
         """Returns a column, which is empty if no event has it."""
         return self.columns[name] if name in self.columns else Values.absent(len(self.rows))
 
+    def take(self, places: Int64, changed: Mapping[str, Values] = {}) -> Events:
+        """Returns some events in the given order. changed: columns that replace or add to theirs."""
+        columns = {name: values.take(places) for name, values in self.columns.items()}
+        return replace(self, rows=self.rows[places], columns={**columns, **changed})
+
     def for_each(self, target: str) -> Events:
         """Makes an event for each member of a column's lists, ``[a, b]`` or ``a, b``.
 
@@ -64,8 +69,7 @@ class Events:
         lists = [*(re.findall(r"""[^\s,\[\]"']+""", text) for text in column.labels), [None]]
         places, codes = self.spread(target, list(map(len, lists)))
         members = Values.of(codes, [member for some in lists for member in some])
-        others = {name: values.take(places) for name, values in self.columns.items()}
-        return Events(self.rows[places], others | {target: members})
+        return self.take(places, {target: members})
 
     def spread(self, target: str, counts: list[int]) -> tuple[Int64, Codes]:
         """Repeats each event once for each member of its value.
@@ -85,12 +89,7 @@ class Events:
         time = self.columns.get("time_ns")
         if time is None or not time.present.all() or np.diff(self.rows).all():
             return self
-        order = order_by(numbers(time))
-        return replace(
-            self,
-            rows=self.rows[order],
-            columns={name: c.take(order) for name, c in self.columns.items()},
-        )
+        return self.take(order_by(numbers(time)))
 
     def merge(self, others: Events) -> Events:
         """Merges two sets of events in row order. Within a row, these come first."""
@@ -351,8 +350,8 @@ def _completions(columns: Mapping[str, Values], rows: int) -> Events:
     events |= {"kind": columns["outcome"], "time_ns": columns["end"]}
     events["value"] = given.only(~asks).or_else(got.only(~f.among(("write", "put"))))
     end = numbers(columns["end"])
-    order = order_by(end, np.arange(rows) * _direction(end))
-    return Events(order, {name: values.take(order) for name, values in events.items()})
+    every = np.arange(rows)
+    return Events(every, events).take(order_by(end, every * _direction(end)))
 
 
 def _times(

@@ -13,7 +13,7 @@ from tracekit.base.exact_json import NUMBER
 from tracekit.inputs.parse.json.documents import split_documents
 from tracekit.inputs.parse.json.records import REPEATED_KEY, is_start_of_object
 from tracekit.inputs.parse.json.steps import first_names
-from tracekit.inputs.parse.lines import joined_lines, split_lines, with_line_feeds
+from tracekit.inputs.parse.lines import joined_at, split_lines, with_line_feeds
 from tracekit.inputs.parse.regex.captures import values_of_key
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import Damage
@@ -175,9 +175,7 @@ def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Lo
         lines, texts = split_lines(data)
         kept = _pass_filters(texts, layout)
         _skip_lines(~kept, lines, texts, rejects, IGNORED)
-        positions = np.full(lines.max(initial=0), -1)
-        positions[lines[kept] - 1] = np.flatnonzero(kept)
-        data = joined_lines(texts.take(pa.array(positions, mask=positions < 0)).fill_null(""))
+        data = joined_at(lines[kept], texts.filter(kept))
     return read_csv(data, layout, needs, rejects)
 
 
