@@ -19,8 +19,7 @@ return integers and truth values. They are written in this part of Python:
   of range raises IndexError. Compiled kernels check that only if they take bytes, or if
   TRACEKIT_CHECK_INDICES is set.
 - Calls have positional arguments and are not recursive. They go to other kernels, or to what
-  `compiled/library.py` lists: `len`, `min`, `max`, `abs`, conversions, `np.zeros` and its like, and
-  `np.searchsorted`.
+  `compiled/library.py` lists: `len`, `min`, `max`, conversions, and `np.zeros` and its like.
 - New arrays are created outside loops, and are freed when the function returns.
 
 Anything else is refused, with its line, when the kernel is compiled.

@@ -53,7 +53,7 @@ def compiled(function, *arguments):
 @pytest.mark.parametrize("expression", [
     "a + b", "a - b", "a * b", "a // b", "a % b", "a & b", "a | b", "a ^ b", "a << (b & 127)", "a >> (b & 127)", "-a",
     "~a", "not a", "a and b", "a or b", "a < b", "a <= b", "a > b", "a >= b", "a == b", "a != b", "-2 < a <= b != 3",
-    "abs(a)", "a if b > 2 else b", "min(a, b, 3)", "max(a, b)", "a in (1, b)", "a not in PAIR", "bool(a)", "2**62 + a",
+    "a if b > 2 else b", "min(a, b, 3)", "max(a, b)", "a in (1, b)", "a not in PAIR", "bool(a)", "2**62 + a",
     "np.int32(a)", "np.uint8(a)", "np.int8(a)", "np.uint32(a)", "PAIR[a % 2 - 1]", "TABLE[a & 1, b % 2 - 1]",
     "WORD[a & 1]", "split(a)[0] - split(b)[-1]", "float(a) * 0.5 < b", "int((a & 1023) / 3 * -1.5)", "(c := a & 7) + c",
 ])  # fmt: skip
@@ -84,8 +84,7 @@ def test_expressions_on_extreme_integers(define, expression):
     "other = grid.copy()\nother[a, b] = 99\nout[0], out[1] = grid[a, b], other[b, a]",
     "other = grid[:, a].copy()\nout[0] = other[b]",
     "x, y = np.full((2, 4), b, grid.dtype), np.ones(4, np.bool_)\ny[a] = b\nout[0], out[1] = x[1, a] + x[0, 3], y[a]",
-    "x, y = np.arange(4), np.full(4, a)\nfor _ in range(b):\n    x, y = y, x\nout[0] = x[3]",
-    "out[0] = np.searchsorted(np.arange(3), a)",
+    "x, y = np.ones(4, np.int64), np.full(4, a)\nfor _ in range(b):\n    x, y = y, x\nout[0] = x[3]",
 ])  # fmt: skip
 @pytest.mark.parametrize("layout", ["dense", "transposed", "reversed"])
 def test_statements_on_arrays(define, body, layout, monkeypatch):
@@ -178,7 +177,6 @@ def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source)
         "1 << (y & 47)",
         "-x",
         "not x" if dtype == "?" else "~x",  # Kernels may not invert a truth value with `~`.
-        "abs(x)",
         "x // (y | 1)",
     ]
     results += ["x + 2**40", "x & -256"]

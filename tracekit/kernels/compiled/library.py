@@ -12,7 +12,6 @@ from tracekit.kernels.compiled.assembly import Assembly
 from tracekit.kernels.compiled.values import (
     FLOAT,
     ONE,
-    ZERO,
     Scalar,
     Value,
     as_array,
@@ -58,10 +57,6 @@ def _extreme(
     return numbers.extreme(code, beats, *map(as_number, (first, second, *others)))
 
 
-def _absolute(code: Assembly, number: Value) -> Value:
-    return _extreme(ast.Gt, code, number, numbers.negate(code, as_number(number)))
-
-
 def _zeros(code: Assembly, shape: Value, dtype: np.dtype[Any]) -> Value:
     return arrays.zeros(
         code, tuple(map(as_integer, shape if isinstance(shape, tuple) else (shape,))), dtype
@@ -80,40 +75,15 @@ def _ones(code: Assembly, shape: Value, dtype: np.dtype[Any]) -> Value:
     return _full(code, shape, ONE, dtype)
 
 
-def _arange(code: Assembly, stop: Value) -> Value:
-    result = arrays.zeros(code, (as_integer(stop),), np.dtype(np.int64))
-    with code.count(ZERO, result.shape[0]) as position:
-        arrays.fill(code, arrays.view(code, result, [position]), position)
-    return result
-
-
 BUILT_IN: dict[object, Callable[..., Value]] = {
     len: length,
     min: partial(_extreme, ast.Lt),
     max: partial(_extreme, ast.Gt),
-    abs: _absolute,
     **{kind: partial(_convert, np.dtype(kind)) for kind in (bool, float, *TYPES)},
     int: partial(_convert, np.dtype(np.int64)),
     np.empty: _zeros,
     np.zeros: _zeros,
     np.ones: _ones,
     np.full: _full,
-    np.arange: _arange,
 }
 """Each takes the assembly and the arguments of the call."""
-
-
-def _searchsorted(values: Any, value: int) -> int:
-    low = 0
-    high = len(values)
-    while low < high:
-        middle = (low + high) >> 1
-        if values[middle] < value:
-            low = middle + 1
-        else:
-            high = middle
-    return low
-
-
-STAND_INS: dict[object, Callable[..., Any]] = {np.searchsorted: _searchsorted}
-"""Kernels that take the place of a library's function."""

@@ -58,7 +58,12 @@ def probe(values: Any, narrow: Any, divisor: int, sums_out: Any) -> tuple[int, i
     for k in range(len(copy)):
         sums_out[k & 3] += copy[k] // divisor + copy[k] % divisor + (TABLE[k & 3] >> (k & 7))
         mean += copy[k] / 8
-    return total, int(mean * 1.5), bool(np.searchsorted(copy, divisor) > 100)
+    return total, int(mean * 1.5), _holds(copy, divisor, 100)
+
+
+def _holds(values: Any, bound: int, count: int) -> bool:
+    """Whether ascending values hold more than `count` that are below a bound."""
+    return bool(values[count] < bound)
 
 
 def passes() -> bool:

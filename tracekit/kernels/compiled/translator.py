@@ -402,7 +402,6 @@ class _Function:
         raise Unsupported(f"`{ast.unparse(expression)}` is not available")
 
     def _call(self, function: Any, arguments: list[ast.expr]) -> Value:
-        function = library.STAND_INS.get(function, function)
         if function in library.BUILT_IN:
             return library.BUILT_IN[function](self._code, *map(self._argument, arguments))
         if not isinstance(function, FunctionType) or function.__module__.startswith("numpy"):

@@ -109,8 +109,6 @@ _NUMPY = SimpleNamespace(
     int64=np.int64,
     float64=np.float64,
     full=_full,
-    arange=np.arange,
-    searchsorted=np.searchsorted,
 )
 """What interpreted kernels see as `np`. It has what `library` offers to compiled ones."""
 

@@ -19,7 +19,7 @@ reader: whose reads-from edges count: ALL, NOBODY, or one chain.
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.kernels.consistency.causal_past import last_below
+from tracekit.kernels.bisection import bisect
 from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int32]
@@ -179,7 +179,7 @@ def conflicts(
             other = groups[g, 0]
             if source >= 0 and now[other] <= clocks[nodes[source, 3], other]:
                 continue
-            at = last_below(members, low, groups[g + 1, 1], now[other])
+            at = bisect(members, low, groups[g + 1, 1], now[other], False) - 1
             if at < low:
                 continue
             w = members[at]

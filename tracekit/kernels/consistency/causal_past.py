@@ -15,6 +15,7 @@ reads: shape (r, 2): the key and the node that was read, or -1. Node v has the r
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.kernels.bisection import bisect
 from tracekit.kernels.engine import hot_kernel, kernel
 
 Array = NDArray[np.int32]
@@ -126,18 +127,6 @@ def precedes(
         precedes_out[i] = earlier < later and earlier < clocks[slot[later], column[earlier]]
 
 
-@kernel
-def last_below(members: Array, low: int, high: int, bound: int) -> int:
-    """The index of the last of ``members[low:high]`` below the bound; low - 1 if there is none."""
-    while low < high:
-        middle = (low + high) // 2
-        if members[middle] < bound:
-            low = middle + 1
-        else:
-            high = middle
-    return low - 1
-
-
 @hot_kernel
 def conflicts(
     first_edge: Array,
@@ -203,7 +192,7 @@ def conflicts(
                     continue
                 write = passed[group] - 1
                 if newest[group, 1] > reader_clock[chain]:
-                    write = last_below(members, groups[group, 1], write, reader_clock[chain])
+                    write = bisect(members, groups[group, 1], write, reader_clock[chain], False) - 1
                 if write < groups[group, 1]:
                     continue
                 if members[write] < source_clock[chain] or members[write] == source:

@@ -3,6 +3,7 @@
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.kernels.bisection import bisect
 from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int64]
@@ -19,15 +20,7 @@ def first_after(
     strictly: if false, an equal time also counts as after. O(queries log n).
     """
     for q in range(len(wanted)):
-        low = begins[wanted[q]]
-        high = begins[wanted[q] + 1]
-        while low < high:
-            middle = (low + high) // 2
-            if time[middle] > when[q] or (not strictly and time[middle] == when[q]):
-                high = middle
-            else:
-                low = middle + 1
-        place_out[q] = low
+        place_out[q] = bisect(time, begins[wanted[q]], begins[wanted[q] + 1], when[q], strictly)
 
 
 @kernel

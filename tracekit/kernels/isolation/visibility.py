@@ -6,7 +6,7 @@ It follows Møldrup & Pavlogiannis 2025.
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.kernels.consistency.causal_past import last_below
+from tracekit.kernels.bisection import bisect
 from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int32]
@@ -75,9 +75,9 @@ def seen_directly(
                     read += 1
                 write += 1
                 if skips_writes:
-                    read = last_below(read_keys, read_start, read_end, key + 1) + 1
+                    read = bisect(read_keys, read_start, read_end, key, True)
                     if read == read_end:
                         break
-                    write = last_below(write_keys, write, write_end, read_keys[read]) + 1
+                    write = bisect(write_keys, write, write_end, read_keys[read], False)
             since[writer] = NEVER
     return pairs

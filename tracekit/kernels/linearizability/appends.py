@@ -8,6 +8,7 @@ after it, and those reads.
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.kernels.bisection import bisect
 from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int64]
@@ -69,15 +70,7 @@ def next_append(
     It is the oldest that fits. Among concurrent ones it is the longest, and then the one that ends
     first.
     """
-    low = limits[APPEND]
-    high = limits[CRASHED_APPEND]
-    while low < high:
-        middle = (low + high) // 2
-        if chains[REACH, middle] < since:
-            low = middle + 1
-        else:
-            high = middle
-
+    low = bisect(chains[REACH], limits[APPEND], limits[CRASHED_APPEND], since, False)
     best = -1
     until = calls[END, read]
     for append in range(low, limits[CRASHED_APPEND]):

@@ -3,32 +3,15 @@
 import numpy as np
 
 from tracekit.base.arrays import Int8, Int32, Int64
+from tracekit.kernels.bisection import bisect
 from tracekit.kernels.engine import kernel
-
-
-@kernel
-def first_above(values: Int32, begin: int, end: int, column: int, limit: int) -> int:
-    """The first row in [begin, end) where a non-decreasing column exceeds the limit, or `end`."""
-    while begin < end:
-        middle = (begin + end) // 2
-        if values[middle, column] > limit:
-            end = middle
-        else:
-            begin = middle + 1
-    return begin
 
 
 @kernel
 def last_stop(stops: Int64, begin: int, end: int, limit: int) -> int:
     """The largest of the ascending stops in [begin, end) that does not exceed the limit, or 0."""
-    first = begin
-    while begin < end:
-        middle = (begin + end) // 2
-        if stops[middle] > limit:
-            end = middle
-        else:
-            begin = middle + 1
-    stop: int = stops[begin - 1] if begin > first else 0
+    after = bisect(stops, begin, end, limit, True)
+    stop: int = stops[after - 1] if after > begin else 0
     return stop
 
 
@@ -70,7 +53,7 @@ def rollback(
         for p in range(processes):
             if p == q:
                 continue
-            r = first_above(vectors, starts[p], ends[p], q, counts_out[q])
+            r = bisect(vectors[:, q], starts[p], ends[p], counts_out[q], True)
             if r == ends[p] or place[r] >= counts_out[p]:
                 continue
             counts_out[p] = (

@@ -33,6 +33,7 @@ known_from: for each position, the smallest component that proves knowledge of t
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int32, Int64
+from tracekit.kernels.bisection import bisect
 from tracekit.kernels.engine import kernel
 
 
@@ -77,16 +78,7 @@ def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
         and (guess + 1 == end or known_from[guess + 1] > value)
     ):
         return guess
-
-    low = begin
-    high = end
-    while low < high:
-        middle = (low + high) // 2
-        if known_from[middle] <= value:
-            low = middle + 1
-        else:
-            high = middle
-    return low - 1
+    return bisect(known_from, begin, end, value, True) - 1
 
 
 @kernel
@@ -183,7 +175,7 @@ def closed_pasts(
     settled = np.empty(processes, np.int64)
     for i in order:
         row = chain[i]
-        p = np.searchsorted(starts, i + 1) - 1
+        p = bisect(starts, 0, len(starts), i, True) - 1
         size = min(processes, offsets[row + 1] - offsets[row])
         follows_closed = i > starts[p] and closed_out[i - 1]
         for c in range(size):

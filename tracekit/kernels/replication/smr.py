@@ -3,6 +3,7 @@
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.kernels.bisection import bisect
 from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int64]
@@ -41,15 +42,8 @@ def executed_again(
             continue
         contained = last_event[r] >= 0
         if contained:
-            low = 0
-            high = resets
-            while low < high:
-                middle = (low + high) // 2
-                if reset_at[middle] > last_event[r]:
-                    high = middle
-                else:
-                    low = middle + 1
-            contained = low == resets or lowest[r] <= reset_to[low]
+            reset = bisect(reset_at, 0, resets, last_event[r], True)
+            contained = reset == resets or lowest[r] <= reset_to[reset]
         if contained:
             again_out[i] = where[r]
             if index[i] < lowest[r]:
