@@ -55,27 +55,21 @@ FIRST_BYTES = np.frombuffer(b"".join(b"\xff" * n + bytes(8 - n) for n in range(9
 
 
 @kernel
-def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
-    """Whether the bytes at two offsets are equal.
-
-    words: int64: the eight bytes from each offset of the text.
-    """
-    if length < 8:
-        while length and text[a & UNSIGNED] == text[b & UNSIGNED]:
-            a += 1
-            b += 1
-            length -= 1
-        return length == 0
-    while length > 8 and words[a] == words[b]:
-        a += 8
-        b += 8
-        length -= 8
-    return length <= 8 and bool(words[a + length - 8] == words[b + length - 8])
+def same_bytes(text: Array, a: int, other: Array, b: int, length: int) -> bool:
+    """Whether the bytes at an offset of one text equal those at an offset of another."""
+    while length and text[a & UNSIGNED] == other[b & UNSIGNED]:
+        a += 1
+        b += 1
+        length -= 1
+    return length == 0
 
 
 @kernel
 def same_words(words: Array, a: int, b: int, length: int) -> bool:
-    """Like `same_bytes`, but faster, and False within eight bytes of the end of the text."""
+    """Like `same_bytes`, but faster, and False within eight bytes of the end of the text.
+
+    words: int64: the eight bytes from each offset of the text.
+    """
     if max(a, b) + length >= len(words):
         return False
     while length > 8:
@@ -89,7 +83,7 @@ def same_words(words: Array, a: int, b: int, length: int) -> bool:
 
 
 @kernel
-def key_number(text: Array, words: Array, start: int, end: int, keys: Array, known: int) -> int:
+def key_number(text: Array, start: int, end: int, keys: Array, known: int) -> int:
     """The number of a key among the `known` ones, or else `known`.
 
     Row k of `keys` starts with the span of key k.
@@ -97,7 +91,7 @@ def key_number(text: Array, words: Array, start: int, end: int, keys: Array, kno
     length = end - start
     for k in range(known):
         key_start = keys[k, 0]
-        if keys[k, 1] - key_start == length and same_bytes(text, words, key_start, start, length):
+        if keys[k, 1] - key_start == length and same_bytes(text, key_start, text, start, length):
             return k
     return known
 
@@ -239,7 +233,7 @@ def scan_map(
             continue
 
         # Number the key, and remember what led to it.
-        key = key_number(text, words, key_start, key_end, keys, known)
+        key = key_number(text, key_start, key_end, keys, known)
         if key == MAX_KEYS:
             status = TOO_MANY
             break
@@ -292,7 +286,7 @@ def scan(
 
     Parameters
     ----------
-    text, words: see `same_bytes`.
+    text, words: see `same_words`.
     ends: int64: the offset of each line feed, and then the length of the text.
     one_line: whether a map that does not end on its first line is UNCLOSED.
     stack: int64, shape (MAX_DEPTH,): scratch space.

@@ -64,7 +64,7 @@ def gather(
 ) -> None:
     """Copies ranges of bytes one after another.
 
-    words, words_out: see `same_bytes`. `out` has eight spare bytes, so whole words can be copied.
+    words, words_out: see `same_words`. `out` has eight spare bytes, so whole words can be copied.
     spans: int64, shape (n, 2).
     ends_out: int64: where each one ends.
     """
@@ -290,7 +290,7 @@ def sift(
 
     Parameters
     ----------
-    text, words: see `same_bytes`.
+    text, words: see `same_words`.
     spans: int64, shape (n, 2): the start and end of each value. A negative start means NULL.
     which_out: int64, shape (n,): NULL, INTEGER, or FIRST_OF_REST plus a position in `rest_out`.
     number_out: int64, shape (n,): the value of each INTEGER, and else 0.

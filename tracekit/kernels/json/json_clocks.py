@@ -6,30 +6,19 @@ Quotes may be escaped.
 from typing import Any
 
 from tracekit.kernels.edn.forms import UNSIGNED
+from tracekit.kernels.edn.maps import same_bytes
 from tracekit.kernels.engine import kernel
+from tracekit.kernels.json.json_values import blank, digits
 from tracekit.kernels.text.characters import (
     BACKSLASH,
     CLOSE_BRACE,
     COLON,
     COMMA,
-    NINE,
     OPEN_BRACE,
     QUOTE,
-    RETURN,
-    SPACE,
-    TAB,
-    ZERO,
 )
 
 Array = Any
-
-
-@kernel
-def blank(text: Array, i: int, end: int) -> int:
-    """The offset after whitespace."""
-    while i < end and (text[i & UNSIGNED] == SPACE or TAB <= text[i & UNSIGNED] <= RETURN):
-        i += 1
-    return i
 
 
 @kernel
@@ -50,14 +39,7 @@ def name_number(
         k = table[place] - 1
         other = names_out[k, 0]
         length = names_out[k, 1] - other
-        i = 0
-        while (
-            length == end - start
-            and i < length
-            and text[(other + i) & UNSIGNED] == text[(start + i) & UNSIGNED]
-        ):
-            i += 1
-        if length == end - start and i == length:
+        if length == end - start and same_bytes(text, other, text, start, length):
             return int(k)
         place = (place + 1) & (size - 1)
 
@@ -125,15 +107,9 @@ def json_clocks(
             # The colon and the number.
             i = blank(text, i + 1, end)
             good = good and i < end and text[i] == COLON
-            i = blank(text, i + 1, end)
-            digits = i
-            value = 0
-            # The limit keeps it within 64 bits.
-            limit = min(end, i + (18 if i < end and text[i] == NINE else 19))
-            while i < limit and ZERO <= text[i & UNSIGNED] <= NINE:
-                value = value * 10 + (int(text[i & UNSIGNED]) - ZERO)
-                i += 1
-            good = good and i > digits
+            first_digit = blank(text, i + 1, end)
+            i, value = digits(text, first_digit, end)
+            good = good and i > first_digit and value >= 0
 
             # A comma, or the end of the clock.
             i = blank(text, i, end)

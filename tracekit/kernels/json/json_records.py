@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from tracekit.kernels.edn.maps import same_bytes
 from tracekit.kernels.engine import hot_kernel, kernel
 from tracekit.kernels.text.characters import (
     BACKSLASH,
@@ -39,17 +40,6 @@ def string_end(text: Array, i: int, by_line: int) -> int:
         if text[at] == BACKSLASH and at != escaped:
             escaped = at + 1
     return len(text)
-
-
-@kernel
-def is_key(text: Array, start: int, end: int, key: Array) -> int:
-    """Whether a string is the key."""
-    if end - start != len(key):
-        return 0
-    for i in range(len(key)):
-        if text[start + i] != key[i]:
-            return 0
-    return 1
 
 
 @kernel
@@ -118,7 +108,8 @@ def record_runs(
             if close == len(text):
                 break
             if text[close] == QUOTE:
-                after_key = is_key(text, i + 1, close, key) if not in_record and len(key) else 0
+                may_be_key = not in_record and 0 < len(key) == close - i - 1
+                after_key = int(may_be_key and same_bytes(text, i + 1, key, 0, len(key)))
                 i = close + 1
                 continue
             # The line ends inside the string, so its document is torn.

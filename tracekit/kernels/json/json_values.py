@@ -227,7 +227,7 @@ def members(
 
     Parameters
     ----------
-    text, words: valid UTF-8; see `edn.same_bytes`.
+    text, words: valid UTF-8; see `edn.same_words`.
     spans: int64, shape (n, 2): the start and end of each object, which may have whitespace around
         it.
     keys: int64, shape (k + 1, 5), zero on entry, as in `edn.scan`. The span of a key includes its
@@ -265,7 +265,7 @@ def members(
                     break
 
                 # Number the key, and remember what led to it.
-                key = key_number(text, words, key_start, key_end, keys, known)
+                key = key_number(text, key_start, key_end, keys, known)
                 if key == no_key:
                     return -1
                 if key == known:

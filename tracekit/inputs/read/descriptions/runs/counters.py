@@ -6,7 +6,6 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
 from tracekit.base.immutable import immutable
-from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
@@ -63,11 +62,7 @@ def read_counters(log: DescribedLog, events: Events) -> dict[str, Counter]:
     names = [name for name in COUNTERS if name in events.columns]
     if not names:
         return {}
-    absent = Values.absent(len(events.rows))
-
-    def column(name: str) -> Values:
-        return events.columns.get(name, absent)
-
+    column = events.column
     process = deduplicate(column("process").or_else(log.writers.take(events.rows))).codes
     group = combine_codes(column("raft.group").codes, column("smr.machine").codes)
     _, server = factorize(combine_codes(group, process))
@@ -77,7 +72,7 @@ def read_counters(log: DescribedLog, events: Events) -> dict[str, Counter]:
     stands = stands | column("raft.role").among(("candidate",))
     answers = {
         TERM: np.where(leads, process, column("raft.vote").codes),
-        COMMITTED: absent.codes,
+        COMMITTED: np.full(len(events.rows), -1),
         APPLIED: column("smr.command").codes,
         STORED: events.columns.get(ENTRY_COMMAND, column(ENTRY_TERM)).codes,
     }

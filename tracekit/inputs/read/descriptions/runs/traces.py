@@ -241,10 +241,9 @@ def _as_faults_if_of_tester(events: Events) -> Events:
     kind = columns["kind"]
     if not kind.among((*FROM_OUTSIDE, "fault")).all() or kind.among(("restart",)).all():
         return events
-    absent = Values.absent(len(kind))
     faults = {
-        "name": kind.map(FROM_OUTSIDE.get).or_else(columns.get("name", absent)),
-        "fault.process": columns.get("fault.process", absent).or_else(columns["process"]),
+        "name": kind.map(FROM_OUTSIDE.get).or_else(events.column("name")),
+        "fault.process": events.column("fault.process").or_else(columns["process"]),
         "process": Values.constant(NEMESIS, len(kind)),
         "kind": Values.constant("fault", len(kind)),
     }

@@ -10,6 +10,7 @@ from operator import itemgetter
 from typing import Any, NamedTuple
 
 from tracekit.base.arrays import Bool
+from tracekit.inputs.read.descriptions.linking.names import in_natural_order
 from tracekit.inputs.read.drafts.guesses import KINDS, is_logical_clock, is_named, meaning
 from tracekit.inputs.read.drafts.log_columns import LogColumns, Source, Strings
 from tracekit.inputs.read.language.message_templates import MEANING
@@ -55,11 +56,7 @@ class Parties:
         self.rows = {act: [k for k, did in enumerate(self.acts) if did == act] for act in ACTS}
 
         self.who = self.by_act({act: log.cells(path) for act, path in self.actor.items()})
-        # Padding the numbers sorts n2 before n10.
-        self.names = sorted(
-            {*filter(None, self.who)},
-            key=lambda name: re.sub(r"\d+", lambda digits: digits[0].zfill(9), name),
-        )
+        self.names = in_natural_order({*filter(None, self.who)})
 
         self.peers: dict[str, str] = {}
         for act in (SEND, RECEIVE):
