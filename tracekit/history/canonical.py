@@ -21,8 +21,8 @@ from tracekit.base.exact_json import UNUSUAL_NUMBER, Numeral, replace_floats, wh
 from tracekit.kernels.edn.forms import MAX_DEPTH, VALID_JSON
 from tracekit.kernels.edn.values import TEXT
 from tracekit.kernels.engine import COMPILE_FROM, kernels
-from tracekit.kernels.json import json_values
 from tracekit.trace.columns import AnyColumn, Column, matching
+lazy from tracekit.kernels.json import json_values
 lazy from tracekit.trace.values.whole_numbers import set_spelling_aside
 
 PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'

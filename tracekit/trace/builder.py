@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.errors import TracekitError
 from tracekit.trace.building.assemble import assemble
@@ -106,9 +107,7 @@ class TraceBuilder:
             raise self._column_error(name, rows, values, at) from None
         if len(rows) == self.count:
             return from_arrow(array)
-        where = np.full(self.count, -1, np.int64)
-        where[rows] = np.arange(len(rows))
-        return from_arrow(array.take(pa.array(where, mask=where < 0)))
+        return from_arrow(pc.scatter(array, np.array(rows, np.int64), max_index=self.count - 1))
 
     def _column_error(
         self, name: str, rows: list[int], values: list[Any], at: str

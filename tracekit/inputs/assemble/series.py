@@ -15,7 +15,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.base.arrays import Bool, Int64, concat, max_by_group, min_by_group
 from tracekit.base.spelling import common_prefix
 from tracekit.base.statements import facts_of
 from tracekit.inputs.assemble.aligning import on_nearest_days, time_range
@@ -245,10 +245,9 @@ def starts_again(before: Mapping[str, Range], after: Mapping[str, Range]) -> boo
 def _ranges_by_process(
     log: Trace, values: Int64, rows: Bool | slice = slice(None)
 ) -> dict[str, Range]:
-    lowest = np.full(len(log.processes), np.iinfo(np.int64).max)
-    highest = np.full(len(log.processes), np.iinfo(np.int64).min)
-    np.minimum.at(lowest, log.process[rows], values[rows])
-    np.maximum.at(highest, log.process[rows], values[rows])
+    limits = np.iinfo(np.int64)
+    lowest = min_by_group(log.process[rows], values[rows], len(log.processes), limits.max)
+    highest = max_by_group(log.process[rows], values[rows], len(log.processes), limits.min)
     ranges = zip(log.processes, lowest.tolist(), highest.tolist(), strict=True)
     return {name: (low, high) for name, low, high in ranges if low <= high}
 

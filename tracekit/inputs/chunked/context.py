@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, concat, mask_of, unique
+from tracekit.base.arrays import Bool, Int64, concat, mask_of, max_by_group, min_by_group, unique
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching, numbers_of
 from tracekit.trace.schema import Kind, Type
 from tracekit.trace.trace import DIGITS, MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace
@@ -61,11 +61,7 @@ def first_and_last(values: NDArray[Any]) -> tuple[Int64, Int64]:
     codes = numbers_of(encoded.indices).astype(np.intp)
     rows = np.arange(len(values))
     size = len(encoded.dictionary)
-    firsts = np.full(size, len(values))
-    lasts = np.zeros(size, np.int64)
-    np.minimum.at(firsts, codes, rows)
-    np.maximum.at(lasts, codes, rows)
-    return firsts, np.sort(lasts)
+    return min_by_group(codes, rows, size, len(values)), np.sort(max_by_group(codes, rows, size, 0))
 
 
 def _sorts(trace: Trace) -> Int64:

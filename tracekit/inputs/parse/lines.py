@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 import numpy as np
 import pyarrow as pa
+lazy import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, concat
 from tracekit.base.arrow_functions import call_function
@@ -104,9 +105,7 @@ def joined_at(numbers: Int64, texts: pa.Array) -> bytes:
     """Joins texts so that each is on the line with its number. The other lines are blank."""
     if not len(numbers) or numbers[-1] == len(numbers):
         return joined_lines(texts)
-    positions = np.full(numbers[-1], -1)
-    positions[numbers - 1] = np.arange(len(numbers))
-    return joined_lines(texts.take(pa.array(positions, mask=positions < 0)).fill_null(""))
+    return joined_lines(pc.scatter(texts, numbers - 1, max_index=numbers[-1] - 1).fill_null(""))
 
 
 def slices(data: bytes, starts: Int64) -> pa.LargeStringArray:

@@ -4,9 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import field, fields, replace
 from typing import Any
 
-import numpy as np
-
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import ordinals
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import count, listed
@@ -73,10 +71,7 @@ class Mark:
         trace = replace(trace, run=replace(trace.run, coverage=self.coverage), complete=True)
         if not self.closes_gaps or RUN_SEQ in trace:
             return trace
-        order = order_by(trace.process, trace.seq)
-        seq = np.empty(len(trace), np.int64)
-        first_of_process = np.searchsorted(trace.process[order], trace.process[order])
-        seq[order] = np.arange(len(trace)) - first_of_process
+        seq = ordinals(trace.process, trace.seq)
         return replace(trace, seq=seq, columns={**trace.columns, RUN_SEQ: Column(trace.seq)})
 
     def stored_in(self, run: Run) -> Run:

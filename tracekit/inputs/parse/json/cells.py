@@ -14,7 +14,6 @@ from tracekit.base.arrays import Bool, Int8, Int64, inverse_permutation
 from tracekit.base.exact_json import UNUSUAL_NUMBER
 from tracekit.history.canonical import json_text
 from tracekit.inputs.parse.json.columns import Source, narrow
-from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.kernels.edn.forms import VALID_JSON
 from tracekit.kernels.edn.values import OTHER
 from tracekit.kernels.engine import kernels
@@ -139,8 +138,11 @@ class Cells(NamedTuple):
 
         Returns None unless the kernel accepts them all.
         """
-        data, bounds = bytes_of(strings)
-        text = JsonText(data.tobytes(), work)
+        _, offsets, data = strings.buffers()
+        bounds = np.frombuffer(offsets, np.int32)[strings.offset :][: len(strings) + 1].astype(
+            np.int64
+        )
+        text = JsonText(data.to_pybytes() if data else b"", work)
         _, kind, cells = text.values(np.stack([bounds[:-1], bounds[1:]], axis=1), listed=False)
         kind[numbers_of(strings.is_null())] = ABSENT
         return None if (kind == REFUSED).any() else cls.of(text, kind, cells)

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, concat, order_by
+from tracekit.base.arrays import Bool, Int64, concat, min_by_group, order_by
 from tracekit.order.precedence.evidence import Codes, find_seams
 
 HOUR = 3600 * 10**9
@@ -290,8 +290,7 @@ def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> lis
     drops = np.flatnonzero(first[:-1] > last[1:]) + 1
     if not len(drops) or first.min() < 0 or first.min() > MAX_UPTIME:
         return []
-    first_rows = np.full(int(process.max()) + 2, len(process))
-    np.minimum.at(first_rows, process, np.arange(len(process)))
+    first_rows = min_by_group(process, np.arange(len(process)), process.max() + 2, len(process))
     entries = drops[first_rows[process[drops]] == drops]
     is_unordered = len(drops) - len(entries) > len(first) // 20
     if is_unordered or len(entries) > MAX_STEPS:

@@ -6,7 +6,7 @@ from itertools import accumulate
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, combine_codes, order_by
+from tracekit.base.arrays import Bool, combine_codes, min_by_group, order_by
 from tracekit.base.immutable import immutable_value
 from tracekit.inputs.read.drafts.guesses import (
     DECISIONS,
@@ -441,8 +441,7 @@ def _voters(log: LogColumns, txn: str, votes: Bool, commits: Bool) -> list[str]:
     """Returns all voters, if a single log shows each of them voting before every commit."""
     who = next(iter(log.actors(votes, "process")), log.file)
     txn_of = log.table.column(txn).codes
-    first = np.full(txn_of.max() + 2, len(txn_of))
-    np.minimum.at(first, txn_of[commits], np.flatnonzero(commits))
+    first = min_by_group(txn_of[commits], np.flatnonzero(commits), txn_of.max() + 2, len(txn_of))
     early = votes & (np.arange(len(txn_of)) < first[txn_of])
     voters = sorted(log.labels(who, votes))
     committed = log.labels(txn, commits)

@@ -164,11 +164,9 @@ Messages = ProtobufMessages | JsonMessages
 
 def spread(values: pa.Array, owners: Int64, size: int) -> pa.Array:
     """Returns the last value of each of `size` owners, or null if it has none."""
-    place = np.full(size, -1)
-    place[owners] = np.arange(len(owners))
-    if len(owners) == size and (place >= 0).all():
+    if np.array_equal(owners, np.arange(size)):
         return values
-    return values.take(pa.array(place, mask=place < 0))
+    return pc.scatter(values, owners, max_index=size - 1)
 
 
 def _slices(data: bytes, starts: Int64, stops: Int64) -> pa.Array:

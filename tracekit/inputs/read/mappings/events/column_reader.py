@@ -27,6 +27,7 @@ from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, reso
 from tracekit.inputs.parse.values import Values, are_int64, label, trim_names, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally
+from tracekit.inputs.read.authors import neighbours
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.language.mapping import MappingFile, Source, braces
 from tracekit.inputs.read.language.patterns import Pattern
@@ -305,21 +306,14 @@ class ColumnReader:
         # Sort the rows by process. All positions below refer to that order.
         owner = np.zeros(len(values), np.int32) if process is None else process.codes
         order = order_by(owner)
-        sorted_owner = owner[order]
         codes = values.codes[order]
-        positions = np.arange(len(values))
-        previous = np.maximum.accumulate(np.where(codes >= 0, positions, -1))
-        is_known = previous >= np.searchsorted(sorted_owner, sorted_owner)
-
+        previous, following = neighbours(codes >= 0, owner[order])
+        is_known = previous >= 0
         if "." in source.target:
-            recorded_at = np.where(codes >= 0, positions, len(codes))
-            following = np.minimum.accumulate(recorded_at[::-1])[::-1]
-            is_last = following >= np.searchsorted(sorted_owner, sorted_owner, side="right")
             # Different codes may have the same label.
             label_codes = pa.array(values.labels, pa.string()).dictionary_encode().indices
             label = concat(numbers_of(label_codes), np.int64(-1))[codes]
-            is_unchanged = label[np.minimum(following, len(codes) - 1)] == label[previous]
-            is_known &= is_last | is_unchanged
+            is_known &= (following < 0) | (label[following] == label[previous])
         filled = np.empty_like(values.codes)
         filled[order] = np.where(is_known, codes[previous], codes)
 
