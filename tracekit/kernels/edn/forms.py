@@ -53,8 +53,6 @@ ENDS_ATOM = bytes(map(_list_syntaxes_that_stop_at, range(256)))
 """For each byte, whether it ends an atom, with one bit for each value of `json`."""
 UNSIGNED = (1 << 63) - 1
 """An index that is masked with this cannot be negative, which spares the innermost loops a test."""
-IS_FLAT = bytes(c not in b'"#;\\()[]{}' for c in range(256))
-"""For each byte, whether it can only be blank or a part of an atom."""
 
 Array = Any
 
@@ -176,17 +174,6 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
             i = skip_atom(text, i, end, json)
         if depth == 0:
             return i
-
-
-@kernel
-def skip_flat_vector(text: Array, i: int, end: int) -> int:
-    """The offset after a vector of nothing but atoms at `i`, or -1 for any other form."""
-    if text[i & UNSIGNED] != OPEN_BRACKET:
-        return -1
-    i += 1
-    while i < end and IS_FLAT[text[i & UNSIGNED]]:
-        i += 1
-    return i + 1 if i < end and text[i & UNSIGNED] == CLOSE_BRACKET else -1
 
 
 @kernel

@@ -18,7 +18,6 @@ from tracekit.kernels.edn.forms import (
     is_plain,
     skip_atom,
     skip_blank,
-    skip_flat_vector,
     skip_form,
 )
 from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, code_of_other, read_number
@@ -107,25 +106,17 @@ def after_expected_key(words: Array, i: int, end: int, previous: Array) -> int:
     """
     size = previous[GAP_SIZE]
     after = int(i + size)
-    if size == 0 or after >= min(end, len(words)):
+    if size == 0 or after >= end:
         return -1
-    gap = previous[GAP]
-    if size > 8:
-        return after if same_words(words, gap, i, size) else -1
-    difference = words[gap & UNSIGNED] ^ words[i & UNSIGNED]
-    return -1 if difference & FIRST_BYTES[size & UNSIGNED] else after
+    return after if same_words(words, previous[GAP], i, size) else -1
 
 
 @kernel
 def skip_usual_value(text: Array, i: int, end: int, json: int, stack: Array) -> int:
-    """Like `skip_form`, but faster, and negative for a form that may not be a value by itself."""
+    """Like `skip_form`, but negative for a form that may not be a value by itself."""
     c = text[i & UNSIGNED]
-    if is_plain(c) and not (json and c == COLON):
-        return skip_atom(text, i, end, json)
-    if c not in (OPEN_BRACKET, OPEN_BRACE, QUOTE):
-        return -1
-    stop = skip_flat_vector(text, i, end)
-    return stop if stop >= 0 else skip_form(text, i, end, json, stack)
+    is_usual = (is_plain(c) and not (json and c == COLON)) or c in (OPEN_BRACKET, OPEN_BRACE, QUOTE)
+    return skip_form(text, i, end, json, stack) if is_usual else -1
 
 
 @kernel

@@ -1,6 +1,6 @@
 """Splits the values of Jepsen's operations, such as ``[key value]`` or ``[[:r 1 nil]]``."""
 
-from tracekit.kernels.edn.forms import UNSIGNED, Array, is_plain, skip_atom, skip_blank, skip_form
+from tracekit.kernels.edn.forms import UNSIGNED, Array, skip_blank, skip_form
 from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, code_of_other, read_number
 from tracekit.kernels.engine import kernel
 from tracekit.kernels.text.characters import (
@@ -32,10 +32,7 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, stack: Ar
             return -1
         stop, number = read_number(text, i, end - 1, json)
         if number == NOT_READ:
-            if is_plain(c):
-                stop = skip_atom(text, i, end - 1, json)
-            else:
-                stop = skip_form(text, i, end - 1, json, stack)
+            stop = skip_form(text, i, end - 1, json, stack)
             number = code_of_other(text, i, stop, json)
         if stop < 0:
             return -1
