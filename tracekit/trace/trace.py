@@ -194,6 +194,21 @@ class SetAsides:
                 kept.append(entry)
         return cls(dict(counts) if counts is not None else counted, tuple(kept))
 
+    @classmethod
+    def from_json(cls, stored: Any) -> SetAsides:
+        """Reads the counts and entries that a file stores. Raises ValueError if they are damaged."""
+        try:
+            first = tuple(
+                SetAside(one["place"], one["reason"], one.get("text", ""), one.get("field"))
+                for one in stored["first"]
+            )
+            counts = {str(reason): int(number) for reason, number in stored["counts"].items()}
+        except (KeyError, TypeError, AttributeError, OverflowError) as error:
+            raise ValueError(error) from None
+        if not all(isinstance(value, str | None) for one in first for value in vars(one).values()):
+            raise ValueError("an entry has a value that is not a string")
+        return cls(counts, first)
+
     @property
     def count(self) -> int:
         """The number of skipped rows and fields."""
@@ -787,6 +802,13 @@ def having(trace: Trace, *names: str) -> NDArray[np.bool_]:
     for name in trace.columns.keys() & names:
         chosen |= trace.columns[name].filled
     return chosen
+
+
+def event_lines(trace: Trace) -> NDArray[np.int64]:
+    """Returns the column `line`, which every reader of a foreign format writes."""
+    line = trace.get("line")
+    assert line is not None, "the reader numbers the lines"
+    return line.array.astype(np.int64, copy=False)
 
 
 def _with_declarations(trace: Trace, inside: NDArray[np.bool_]) -> Trace:

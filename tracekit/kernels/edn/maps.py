@@ -18,7 +18,6 @@ from tracekit.kernels.edn.forms import (
     is_plain,
     skip_atom,
     skip_blank,
-    skip_flat_vector,
     skip_form,
 )
 from tracekit.kernels.edn.scalars import NO_VALUE, NOT_READ, code_of_other, read_number
@@ -55,27 +54,21 @@ FIRST_BYTES = np.frombuffer(b"".join(b"\xff" * n + bytes(8 - n) for n in range(9
 
 
 @kernel
-def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
-    """Whether the bytes at two offsets are equal.
-
-    words: int64: the eight bytes from each offset of the text.
-    """
-    if length < 8:
-        while length and text[a & UNSIGNED] == text[b & UNSIGNED]:
-            a += 1
-            b += 1
-            length -= 1
-        return length == 0
-    while length > 8 and words[a] == words[b]:
-        a += 8
-        b += 8
-        length -= 8
-    return length <= 8 and bool(words[a + length - 8] == words[b + length - 8])
+def same_bytes(text: Array, a: int, other: Array, b: int, length: int) -> bool:
+    """Whether the bytes at an offset of one text equal those at an offset of another."""
+    while length and text[a & UNSIGNED] == other[b & UNSIGNED]:
+        a += 1
+        b += 1
+        length -= 1
+    return length == 0
 
 
 @kernel
 def same_words(words: Array, a: int, b: int, length: int) -> bool:
-    """Like `same_bytes`, but faster, and False within eight bytes of the end of the text."""
+    """Like `same_bytes`, but faster, and False within eight bytes of the end of the text.
+
+    words: int64: the eight bytes from each offset of the text.
+    """
     if max(a, b) + length >= len(words):
         return False
     while length > 8:
@@ -89,7 +82,7 @@ def same_words(words: Array, a: int, b: int, length: int) -> bool:
 
 
 @kernel
-def key_number(text: Array, words: Array, start: int, end: int, keys: Array, known: int) -> int:
+def key_number(text: Array, start: int, end: int, keys: Array, known: int) -> int:
     """The number of a key among the `known` ones, or else `known`.
 
     Row k of `keys` starts with the span of key k.
@@ -97,7 +90,7 @@ def key_number(text: Array, words: Array, start: int, end: int, keys: Array, kno
     length = end - start
     for k in range(known):
         key_start = keys[k, 0]
-        if keys[k, 1] - key_start == length and same_bytes(text, words, key_start, start, length):
+        if keys[k, 1] - key_start == length and same_bytes(text, key_start, text, start, length):
             return k
     return known
 
@@ -113,25 +106,17 @@ def after_expected_key(words: Array, i: int, end: int, previous: Array) -> int:
     """
     size = previous[GAP_SIZE]
     after = int(i + size)
-    if size == 0 or after >= min(end, len(words)):
+    if size == 0 or after >= end:
         return -1
-    gap = previous[GAP]
-    if size > 8:
-        return after if same_words(words, gap, i, size) else -1
-    difference = words[gap & UNSIGNED] ^ words[i & UNSIGNED]
-    return -1 if difference & FIRST_BYTES[size & UNSIGNED] else after
+    return after if same_words(words, previous[GAP], i, size) else -1
 
 
 @kernel
 def skip_usual_value(text: Array, i: int, end: int, json: int, stack: Array) -> int:
-    """Like `skip_form`, but faster, and negative for a form that may not be a value by itself."""
+    """Like `skip_form`, but negative for a form that may not be a value by itself."""
     c = text[i & UNSIGNED]
-    if is_plain(c) and not (json and c == COLON):
-        return skip_atom(text, i, end, json)
-    if c not in (OPEN_BRACKET, OPEN_BRACE, QUOTE):
-        return -1
-    stop = skip_flat_vector(text, i, end)
-    return stop if stop >= 0 else skip_form(text, i, end, json, stack)
+    is_usual = (is_plain(c) and not (json and c == COLON)) or c in (OPEN_BRACKET, OPEN_BRACE, QUOTE)
+    return skip_form(text, i, end, json, stack) if is_usual else -1
 
 
 @kernel
@@ -239,7 +224,7 @@ def scan_map(
             continue
 
         # Number the key, and remember what led to it.
-        key = key_number(text, words, key_start, key_end, keys, known)
+        key = key_number(text, key_start, key_end, keys, known)
         if key == MAX_KEYS:
             status = TOO_MANY
             break
@@ -292,7 +277,7 @@ def scan(
 
     Parameters
     ----------
-    text, words: see `same_bytes`.
+    text, words: see `same_words`.
     ends: int64: the offset of each line feed, and then the length of the text.
     one_line: whether a map that does not end on its first line is UNCLOSED.
     stack: int64, shape (MAX_DEPTH,): scratch space.
