@@ -34,6 +34,10 @@ BYTES_PER_STEP = 4
 
 SCAN = 1 << 18
 """Bytes that are searched at once. Their temporary arrays stay in the processor's cache."""
+GROUPED = '^"?-?[1-9]\\d{0,2}(?:[,. \'_\xa0\u2009\u202f\u2019]\\d{3})+"?$'
+"""Matches the JSON of a value that may be a number with thousands separators."""
+BARE_LIST = r"""^"\[[^\[\]{}()"'\\]+\]"$"""
+"""Matches the JSON of a string that Go or DuckDB may have printed for a list of words."""
 
 
 def has_unusual_numbers(column: Column | None) -> bool:

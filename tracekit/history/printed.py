@@ -18,14 +18,14 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, concat
 from tracekit.base.statements import Assumed
 from tracekit.english.calls import READS
-from tracekit.history.canonical import json_text, value_columns
+from tracekit.history.canonical import BARE_LIST, GROUPED, json_text, value_columns
 from tracekit.history.numerals import is_arithmetic
 from tracekit.history.value_uses import Uses, uses_by_column
 from tracekit.trace.building.printed import as_scalar_or_string
 from tracekit.trace.columns import Column, matching, numbers_of
 from tracekit.trace.provenance.guesses import IS_WRONG, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
-from tracekit.trace.values.whole_numbers import BARE_LIST, GROUPED, restore_spelling, with_texts
+from tracekit.trace.values.whole_numbers import restore_spelling, with_texts
 
 MAY_BE_DECIMAL = r'^"?-?\d+[.,]\d{3}"?$'
 ADVICE = "write the values as plain numbers, without thousands separators or final zeros"

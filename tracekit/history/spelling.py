@@ -8,12 +8,11 @@ import pyarrow as pa
 
 from tracekit.base.arrays import concat
 from tracekit.base.arrow_functions import dictionary_encode, from_strings
-from tracekit.history.canonical import has_unusual_numbers
+from tracekit.history.canonical import BARE_LIST, GROUPED, has_unusual_numbers
 from tracekit.history.models import MODELS, Model
 from tracekit.history.models.jepsen import workload_named
 from tracekit.trace.columns import Column, ListColumn, matching, numbers_of
 from tracekit.trace.trace import VALUE_SPELLING, Trace
-from tracekit.trace.values.whole_numbers import BARE_LIST, GROUPED
 lazy from tracekit.history.numerals import settle_numerals
 lazy from tracekit.history.printed import settle_printed
 

@@ -1,5 +1,5 @@
 """Validates and splits JSON in bulk. Start with `json_values.py`.
 
 The other files each read one shape: long arrays of records, nested fields (of protobuf messages
-too), and vector clocks.
+too), vector clocks, and the steps of transactions.
 """

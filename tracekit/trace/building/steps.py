@@ -11,13 +11,10 @@ from numpy.typing import NDArray
 lazy import pyarrow.compute as pc
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Bool, Int64, concat, union, unique
-from tracekit.base.arrow_functions import take
+from tracekit.base.arrays import Int64, concat, unique
 from tracekit.base.exact_json import replace_floats, whole
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
-lazy from tracekit.kernels.edn.forms import MAX_DEPTH
-lazy from tracekit.kernels.json.json_values import LIST
 lazy from tracekit.trace.building.printed import as_scalar_or_string, parse_printed
 
 STEP = pa.struct(
@@ -26,14 +23,13 @@ STEP = pa.struct(
 STEPS = pa.list_(STEP)
 
 PRINTED = ("[{'", "[['", "[('")
-BULK_FROM = 3000
+BULK_FROM = 300
 """From this many distinct lists on, they are parsed in bulk."""
-
 INTEGER = r"0|-?[1-9]\d{0,30}"
-ATOM = rf'{INTEGER}|true|false|null|"[^",\\\x00-\x1f]*"'
-FLAT = rf"{ATOM}|\[(?:(?:{ATOM})(?:, ?(?:{ATOM}))*)?\]"
-NESTED = rf"{FLAT}|\[(?:{FLAT})(?:, ?(?:{FLAT}))*\]"
-"""Matches JSON that is spelled as `_json` would spell it, but for a space after a comma."""
+ATOM = rf'{INTEGER}|true|false|null|"[^"\\\x00-\x1f]*"'
+FLAT = rf"{ATOM}|\[(?:(?:{ATOM})(?:,(?:{ATOM}))*)?\]"
+NESTED = rf"{FLAT}|\[(?:{FLAT})(?:,(?:{FLAT}))*\]"
+"""Matches JSON that is spelled as `_json` would spell it."""
 
 
 def micro_operation(step: Any) -> Any:
@@ -98,20 +94,18 @@ def parse_steps(column: Column, wanted: NDArray[np.bool_]) -> AnyColumn:
 
 def _parse_in_bulk(texts: pa.Array) -> tuple[pa.Array, Int64]:
     """Does what `_parse` does, for all texts but those whose indexes it also returns."""
-    _, offsets, buffer = texts.cast(pa.large_string()).buffers()
-    data = bytes(buffer or b"")
-    bounds = np.frombuffer(offsets, np.int64, len(texts) + 1)
-    _, is_list, lists = _split(data, np.stack([bounds[:-1], bounds[1:]], axis=1), listed=False)
-    sizes, is_step, steps = _split(data, lists * is_list[:, None], listed=True)
-    lengths, _, members = _split(data, steps * is_step[:, None], listed=True)
-
-    # The members alternate with the text between them. Those that a step lacks are empty.
-    cuts = pa.py_buffer(concat(members, len(data)))
-    pieces = pa.LargeStringArray.from_buffers(members.size, cuts, pa.py_buffer(data))
-    firsts = np.cumsum(lengths) - lengths
+    _, offsets, data = texts.cast(pa.large_string()).buffers()
+    text = np.frombuffer(data or b"", np.uint8)
+    run = kernels("json.steps", work=len(text))
+    sizes = np.empty(len(texts), np.int64)
+    compact = np.empty(len(text), np.uint8)
+    ends = np.zeros(4 * np.count_nonzero(text == ord("[")) + 1, np.int64)
+    count = run.split_lists(
+        text, np.frombuffer(offsets, np.int64, len(texts) + 1), compact, ends, sizes
+    )
+    members = pa.LargeStringArray.from_buffers(4 * count, pa.py_buffer(ends), pa.py_buffer(compact))
     f, key, value, version = (
-        take(pieces, 2 * (firsts + k), lengths > k).cast(pa.string()).fill_null("")
-        for k in range(4)
+        members.take(np.arange(k, 4 * count, 4)).cast(pa.string()) for k in range(4)
     )
     f = _respell(f, INTEGER, str)
     key = _respell(key, INTEGER, _key)
@@ -119,37 +113,35 @@ def _parse_in_bulk(texts: pa.Array) -> tuple[pa.Array, Int64]:
     version = _respell(
         version, r"0|-?[1-9]\d{0,17}", lambda version: "" if version is None else None
     )
-
-    is_unusual = (lengths < 2) | (lengths > 4) | numbers_of(version.is_null())
-    odd = union(np.flatnonzero(~is_list), np.repeat(np.arange(len(texts)), sizes)[is_unusual])
+    unreadable = numbers_of(pc.is_null(pc.binary_join_element_wise(f, key, value, version, "")))
     version = pc.if_else(pc.equal(version, ""), None, version).cast(pa.int64())
-    parsed = pa.StructArray.from_arrays([f, key, value, version], fields=list(STEP))
-    starts = pa.array(concat(0, np.cumsum(sizes)), pa.int32())
-    return pa.ListArray.from_arrays(starts, parsed, STEPS), odd
-
-
-def _split(data: bytes, spans: Int64, *, listed: bool) -> tuple[Int64, Bool, Int64]:
-    """Validates the JSON in some byte ranges, or splits it if it is `listed`.
-
-    Returns how many values each range has, which of them are lists, and their own ranges.
-    """
-    counts = np.empty(len(spans), np.int64)
-    kinds = np.empty(len(spans) + data.count(b","), np.int8)
-    cells = np.empty((len(kinds), 3), np.int64)
-    stack = np.empty(MAX_DEPTH, np.int64)
-    run = kernels("json.json_values", work=len(data))
-    total = run.elements(data, spans, stack, int(listed), counts, kinds, cells)
-    return counts, kinds[:total] == LIST, cells[:total, :2]
+    bounds = concat(0, np.cumsum(np.maximum(sizes, 0)))
+    sizes[np.searchsorted(bounds, np.flatnonzero(unreadable), "right") - 1] = -1
+    steps = pa.StructArray.from_arrays([f, key, value, version], fields=list(STEP))
+    return pa.ListArray.from_arrays(pa.array(bounds, pa.int32()), steps, STEPS), np.flatnonzero(
+        sizes < 0
+    )
 
 
 def _respell(members: pa.Array, plain: str, spell: Callable[[Any], str | None]) -> pa.Array:
-    """Parses and spells each distinct member that does not match `plain`."""
+    """Parses and spells each distinct member that does not match `plain`.
+
+    One that is not JSON becomes null.
+    """
+
+    def respell(text: str) -> str | None:
+        try:
+            spelled = spell(exact_json.loads(text) if text else None)
+            (spelled or "").encode()  # A column cannot hold half of a surrogate pair.
+        except ValueError, RecursionError:
+            return None
+        return spelled
+
     encoded = members.dictionary_encode()
     texts = encoded.dictionary
     odd = pc.invert(pc.match_substring_regex(texts, f"^(?:{plain})$"))
-    spelled = [spell(exact_json.loads(text or "null")) for text in texts.filter(odd).to_pylist()]
-    compact = pc.replace_substring(texts, ", ", ",")
-    return pc.replace_with_mask(compact, odd, pa.array(spelled, pa.string())).take(encoded.indices)
+    spelled = pa.array([*map(respell, texts.filter(odd).to_pylist())], pa.string())
+    return pc.replace_with_mask(texts, odd, spelled).take(encoded.indices)
 
 
 def _parse(text: str) -> list[dict[str, Any]] | None:

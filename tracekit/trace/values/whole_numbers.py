@@ -17,10 +17,6 @@ from tracekit.trace.columns import Column, from_scalars, matching, numbers_of
 from tracekit.trace.trace import VALUE_SPELLING, Trace
 
 INTEGER = r"^(?:0|-?[1-9][0-9]{0,17})$"
-GROUPED = '^"?-?[1-9]\\d{0,2}(?:[,. \'_\xa0\u2009\u202f\u2019]\\d{3})+"?$'
-"""Matches the JSON of a value that may be a number with thousands separators."""
-BARE_LIST = r"""^"\[[^\[\]{}()"'\\]+\]"$"""
-"""Matches the JSON of a string that Go or DuckDB may have printed for a list of words."""
 
 
 def without_zero_fractions(texts: pa.Array) -> pa.Array:
