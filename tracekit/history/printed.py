@@ -110,7 +110,8 @@ def _with_lists(uses: Uses) -> Column:
 
 
 def _rows_like(value: Column, pattern: str) -> Bool:
-    return value.filled & concat(matching(value.texts, pattern), False)[value.array]
+    is_like: Bool = concat(matching(value.texts, pattern), False)[value.array]
+    return value.filled & is_like
 
 
 def _quote(value: Column, rows: Bool) -> str:

@@ -441,7 +441,9 @@ def _voters(log: LogColumns, txn: str, votes: Bool, commits: Bool) -> list[str]:
     """Returns all voters, if a single log shows each of them voting before every commit."""
     who = next(iter(log.actors(votes, "process")), log.file)
     txn_of = log.table.column(txn).codes
-    first = min_by_group(txn_of[commits], np.flatnonzero(commits), txn_of.max() + 2, len(txn_of))
+    first = min_by_group(
+        txn_of[commits], np.flatnonzero(commits), int(txn_of.max()) + 2, len(txn_of)
+    )
     early = votes & (np.arange(len(txn_of)) < first[txn_of])
     voters = sorted(log.labels(who, votes))
     committed = log.labels(txn, commits)

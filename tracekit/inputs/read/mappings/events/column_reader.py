@@ -307,7 +307,7 @@ class ColumnReader:
         owner = np.zeros(len(values), np.int32) if process is None else process.codes
         order = order_by(owner)
         codes = values.codes[order]
-        previous, following = neighbours(codes >= 0, owner[order])
+        previous, following = neighbours(codes >= 0, owner[order].astype(np.int64))
         is_known = previous >= 0
         if "." in source.target:
             # Different codes may have the same label.
