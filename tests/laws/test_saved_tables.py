@@ -177,6 +177,10 @@ def test_members_between_commas_are_not_a_number():
         ("add", [500, 750], "1,350", 1),
         ("add", [500, 500], "1 000", 0),
         ("add", [100, 100], "200,000", 3),
+        ("add", [100_000, 25_000], "1,25,000", 0),
+        ("add", [500, 750], "1.250,00", 0),
+        ("add", [500, 750], "1'350.00", 1),
+        ("write", [7, 9.5], "9,5", 3),
         ("write", [7, 1250], "1,250", 3),
         ("write", [7, 1250], "1,350", 1),
         ("append", ["x", "y"], "[x y]", 0),
@@ -239,3 +243,36 @@ def test_a_counter_with_separators_gets_no_wrong_verdict_in_parts(
     assert run("analyze a.csv --model counter")[0] == is_lost
     force_parts(monkeypatch, 20, 600)
     assert analyze(capsys, "a.csv", "--model", "counter")[0] in (is_lost, 3)
+
+
+@pytest.mark.parametrize(("last", "code"), [("2771.0", 3), ("3264", 1)])
+def test_clients_that_print_numbers_differently_are_not_accused(last, code):
+    save({"a.log": f"a put 3264\nb swap 3,264 to 2,771\na get {last}\n"})
+    lines = [
+        "{process} put {value} => write took=0",
+        "{process} swap {old} to {value} => cas took=0",
+        "{process} get {value} => read took=0",
+    ]
+    assert tracekit.analyze("a.log", lines=lines, order="lines").exit_code == code
+
+
+def test_a_term_with_a_point_has_thousands():
+    save({"a.csv": "node;is;term\nn1;boss;1.008\nn2;boss;1.009\n"})
+    trace = tracekit.read_trace("a.csv", lines="is=boss => leader process={node} term={term}")
+    assert trace.get("raft.term").array.tolist() == [1008, 1009]
+
+
+@pytest.mark.parametrize(("second", "is_stale"), [(4, False), (9, True)])
+def test_an_exported_history_keeps_the_precision_of_its_times(second, is_stale):
+    calls = ["0 a put 1 in 5", "3 c put 3 in 5 lost", "3 a put 2 in 5", f"{second} b get 1 in 500"]
+    save({"a.log": "".join(f"2026-03-05 10:00:0{call}\n" for call in calls)})
+    lines = """[lines]
+"{time...} {process} put {value} in {took_ms} lost" = "write outcome=info"
+"{time...} {process} put {value} in {took_ms}" = "write"
+"{time...} {process} get {value} in {took_ms}" = "read"
+"""
+    save({"lines.toml": lines})
+    assert run("convert a.log --from lines.toml -o a.edn")[0] == 0
+    code = run("analyze a.log --from lines.toml")[0]
+    assert (code == 1) == is_stale
+    assert run("analyze a.edn")[0] == code

@@ -34,7 +34,7 @@ from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import write_whole
-from tracekit.trace.provenance.marks import OF_CLOCKS, OF_INPUT, UNSURE
+from tracekit.trace.provenance.marks import CLOCK_KEY, SKEW_KEY, UNSURE_KEY
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 from tracekit.trace.values.whole_numbers import restore_spelling
@@ -85,9 +85,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     if steps is not None and isinstance(steps.items, Column):
         steps = None
 
-    # Other checkers ignore this key, but it keeps tracekit from trusting the history too far.
-    doubt = _name_doubt(trace, operations)
-    ending = f", :{UNSURE} :{doubt}}}" if doubt else "}"
+    endings = _end_maps(trace, operations)
 
     def write_history(file: BinaryIO) -> None:
         for start, end in batches(len(order)):
@@ -95,6 +93,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             operation = order[start:end] // 2
             is_completion = order[start:end] % 2 == 1
             members = _members(trace, steps, operations, operation, is_completion)
+            ending = endings.take(operations.process[operation])
             lines = concatenate(
                 "{:index ", index, ", :process ", process[operation], members, ending
             )
@@ -230,15 +229,19 @@ def _lacks_input(trace: Trace, operations: Operations) -> bool:
     )
 
 
-def _has_skew(trace: Trace, operations: Operations) -> bool:
-    clients = unique(operations.process)
-    return operations.real_time.skew_ns != 0 or count_sources(trace, clients) > 1
-
-
-def _name_doubt(trace: Trace, operations: Operations) -> str:
-    if _lacks_input(trace, operations) or trace.run.unsure or trace.run.unread:
-        return OF_INPUT
-    return OF_CLOCKS if _has_skew(trace, operations) else ""
+def _end_maps(trace: Trace, operations: Operations) -> pa.Array:
+    """Returns how the maps of each process end. Other checkers ignore these keys."""
+    run = trace.run
+    skew_ns = operations.real_time.skew_ns
+    ending = "}"
+    if _lacks_input(trace, operations) or run.unsure or run.unread or skew_ns is None:
+        ending = f", :{UNSURE_KEY} true{ending}"
+    if skew_ns:
+        ending = f", :{SKEW_KEY} {skew_ns}{ending}"
+    if count_sources(trace, unique(operations.process)) < 2:
+        return pa.repeat(ending, len(trace.processes))
+    clocks = pa.array([run.sources.get(name, name) for name in trace.processes])
+    return concatenate(f", :{CLOCK_KEY} ", as_json(clocks), ending)
 
 
 def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str, ...]:
@@ -251,7 +254,8 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
     ]
     early = int((operations.invoke < 0).sum())
     unsure = _lacks_input(trace, operations)
-    has_skew = _has_skew(trace, operations)
+    clients = unique(trace.process[rows])
+    has_skew = operations.real_time.skew_ns != 0 or count_sources(trace, clients) > 1
     risk = "a checker may report violations that never happened"
     notes = {
         f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows)

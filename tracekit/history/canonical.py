@@ -34,8 +34,11 @@ BYTES_PER_STEP = 4
 
 SCAN = 1 << 18
 """Bytes that are searched at once. Their temporary arrays stay in the processor's cache."""
-GROUPED = '^"?-?[1-9]\\d{0,2}(?:[,. \'_\xa0\u2009\u202f\u2019]\\d{3})+"?$'
-"""Matches the JSON of a value that may be a number with thousands separators."""
+_SEPARATOR = "[,. '_\xa0\u2009\u202f\u2019]"
+LOCAL_NUMBER = rf"-?(?:[1-9]\d{{0,2}}(?:,\d\d)*(?:{_SEPARATOR}\d{{3}})+(?:[.,]\d\d?)?|\d+,\d\d?)"
+"""Matches a number with thousands separators or a decimal comma."""
+GROUPED = rf'^(?:"?{LOCAL_NUMBER}"?$|\[(?:[^,"]*,)?"{LOCAL_NUMBER}")'
+"""Matches the JSON of a value that may be such a number, or of a pair that has one."""
 BARE_LIST = r"""^"\[[^\[\]{}()"'\\]+\]"$"""
 """Matches the JSON of a string that Go or DuckDB may have printed for a list of words."""
 

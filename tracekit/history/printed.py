@@ -18,16 +18,18 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, concat
 from tracekit.base.statements import Assumed
 from tracekit.english.calls import READS
-from tracekit.history.canonical import BARE_LIST, GROUPED, json_text, value_columns
+from tracekit.history.canonical import BARE_LIST, GROUPED, LOCAL_NUMBER, json_text, value_columns
 from tracekit.history.numerals import is_arithmetic
 from tracekit.history.value_uses import Uses, uses_by_column
 from tracekit.trace.building.printed import as_scalar_or_string
-from tracekit.trace.columns import Column, matching, numbers_of
+from tracekit.trace.columns import Column, matching
 from tracekit.trace.provenance.guesses import IS_WRONG, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 from tracekit.trace.values.whole_numbers import restore_spelling, with_texts
 
 MAY_BE_DECIMAL = r'^"?-?\d+[.,]\d{3}"?$'
+PLAIN_NUMBER = r"(?:^|[\[,])-?(?:\d{4}|\d+\.\d)"
+"""Finds a number that a spreadsheet may spell in another way."""
 ADVICE = "write the values as plain numbers, without thousands separators or final zeros"
 
 
@@ -40,23 +42,34 @@ def settle_printed(trace: Trace) -> Trace:
 
     is_grouped = _rows_like(value, GROUPED)
     if (_rows_like(value, r"^-?\d+\.") & ~is_grouped).any():  # Then a point marks decimals.
-        is_grouped &= _rows_like(value, '^"')
+        is_grouped &= ~_rows_like(value, r"^-?\d+\.\d+$")
     if not is_grouped.any():
         return trace
 
-    ungrouped = pc.replace_substring_regex(value.texts, r"[^-\d]", "")
+    ungrouped = _ungroup(value.texts)
     is_amount = is_grouped & is_arithmetic(uses)
     if is_amount.any() and not _may_list_members(value, is_amount):
         return _settle_amounts(spelled, value, ungrouped, is_amount)
 
     # Other values are only compared, so their spelling matters only if the run has both.
-    members = pc.split_pattern_regex(value.texts, r"[\[\],]").flatten()
-    has_twin = concat(numbers_of(pc.is_in(ungrouped, members)), False)[value.array] & is_grouped
-    if not has_twin.any():
+    if not _rows_like(value, PLAIN_NUMBER)[~is_grouped].any():
         return trace
     as_numbers = _replace_rows(value, is_grouped, ungrouped)
-    chosen = f"{_quote(value, has_twin)} differs from {_quote(as_numbers, has_twin)}"
+    chosen = f"{_quote(value, is_grouped)} differs from {_quote(as_numbers, is_grouped)}"
     return _doubt(trace, chosen, partial(_with_value, spelled, as_numbers))
+
+
+def _ungroup(texts: pa.Array) -> pa.Array:
+    """Rewrites each `LOCAL_NUMBER` that is a whole value, or a string in a list, as JSON."""
+
+    def rewrite(number: re.Match[str]) -> str:
+        whole, *fraction = re.split(r"[.,](?=\d\d?$)", number[0].strip('"'))
+        return ".".join([re.sub(r"[^-\d]", "", whole), *fraction])
+
+    numbers = re.compile(f'"{LOCAL_NUMBER}"|^{LOCAL_NUMBER}$')
+    is_grouped = matching(texts, GROUPED)
+    rewritten = [numbers.sub(rewrite, text) for text in texts.filter(is_grouped).to_pylist()]
+    return pc.replace_with_mask(texts, pa.array(is_grouped), pa.array(rewritten, texts.type))
 
 
 def _settle_amounts(trace: Trace, value: Column, ungrouped: pa.Array, is_amount: Bool) -> Trace:

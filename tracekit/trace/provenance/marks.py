@@ -29,10 +29,10 @@ STAMP = "tracekit.written_by"
 TEST = "tracekit.test"
 UNLINKED = "tracekit.unlinked"
 
-UNSURE = "tracekit-unsure"
-"""The key of an exported Jepsen operation that names what the history had to leave out."""
-OF_CLOCKS = "clocks"
-OF_INPUT = "input"
+# The keys with which an exported Jepsen operation says what a history cannot.
+CLOCK_KEY = "tracekit-clock"
+SKEW_KEY = "tracekit-skew-ns"
+UNSURE_KEY = "tracekit-unsure"
 
 
 class TimeIs(StrEnum):

@@ -29,7 +29,7 @@ from tracekit.inputs.read.formats.jepsen.beginning import Start, find_ellipses, 
 from tracekit.inputs.read.formats.jepsen.kafka import as_partitions
 from tracekit.inputs.read.formats.jepsen.line_times import with_logger_times
 from tracekit.inputs.read.formats.jepsen.operations import operation_columns
-from tracekit.inputs.read.formats.jepsen.order import real_time
+from tracekit.inputs.read.formats.jepsen.order import as_exported, real_time
 from tracekit.inputs.read.formats.jepsen.pasted import (
     MAX_BYTES,
     Pasted,
@@ -43,8 +43,7 @@ from tracekit.kernels.edn.maps import NO_MAP, TOO_MANY, UNCLOSED
 from tracekit.trace.building.assemble import assemble, fits
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.damage.nil import spell_out_nil
-from tracekit.trace.provenance.guesses import IS_WRONG, PASS, VIOLATION, Alternative, Guess
-from tracekit.trace.provenance.marks import OF_INPUT, UNSURE
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import SetAsides, Trace
 from tracekit.vocabulary import find_field
@@ -141,8 +140,6 @@ def read_chunk(path: Path, scope: ChunkScope, apart: bool = False) -> Trace:
     columns, inferred = _columns(path, maps, rows, process)
     if is_anonymous and not apart:
         inferred += (_guess_clients(path, bool(is_invoke.any())),)
-    if isinstance(doubts := columns.pop(UNSURE, None), Column):
-        inferred += (_doubt_export(doubts),)
     if maps.open > 0:
         reason = "the list of operations is not closed, so its end may be missing"
         rejects.add(len(rejects.status) + 1, reason)
@@ -165,7 +162,7 @@ def read_chunk(path: Path, scope: ChunkScope, apart: bool = False) -> Trace:
 
     trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
     ellipses = find_ellipses(rejects, lines)
-    trace = real_time(rejects.close(trace, CLUES, rows=lines))
+    trace = as_exported(real_time(rejects.close(trace, CLUES, rows=lines)))
     if pasted and not are_cited and not scope.is_chunked:
         trace = with_logger_times(trace, all_lines(read_text(path)).view(pa.large_string()))
 
@@ -302,18 +299,6 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
     codes = process.array.astype(np.int64)
     codes[unnamed] = len(texts) + numbers
     return coded([*texts, *map(str, range(numbers[-1] + 1))], np.where(rows.usable, codes, -1))
-
-
-def _doubt_export(doubts: Column) -> Guess:
-    """Doubts a history that `convert` has made of a run with more than a history can say."""
-    advice = "analyze the original logs, or convert them to Parquet"
-    evidence = "it was converted from a run whose clocks may differ"
-    reverses: tuple[str, ...] = (VIOLATION,)
-    if any(OF_INPUT in text for text in texts_of(doubts)):
-        evidence = "it was converted from a run with missing or unclear parts"
-        reverses = (PASS, VIOLATION)
-    other = Alternative(IS_WRONG, evidence, advice, reverses=reverses)
-    return Guess(Assumed.READER, "the history is exact", "assumed", advice, [other])
 
 
 def _guess_clients(path: Path, with_invocations: bool) -> Guess:

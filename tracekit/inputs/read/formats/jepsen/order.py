@@ -9,9 +9,11 @@ from tracekit.base.words import count
 from tracekit.order.precedence.evidence import Evidence
 from tracekit.order.precedence.real_time import Winner, choose_winner
 from tracekit.trace.columns import Column
-from tracekit.trace.provenance.guesses import IN_LINE_ORDER, Alternative, Guess
+from tracekit.trace.provenance.guesses import IN_LINE_ORDER, IS_WRONG, Alternative, Guess
+from tracekit.trace.provenance.marks import CLOCK_KEY, SKEW_KEY, UNSURE_KEY
 from tracekit.trace.trace import Trace
 lazy from tracekit.inputs.parse.times.columns import rank_times
+lazy from tracekit.trace.origins.time_sources import with_sources_from
 
 DECLARE = "give every operation an :index"
 
@@ -100,3 +102,24 @@ def _ranks(times: Column | None) -> Column | None:
     from tracekit.inputs.parse.values import Values
 
     return rank_times(Values.of_texts(times.to_arrow()))
+
+
+def as_exported(history: Trace) -> Trace:
+    """Restores the clocks and the doubts of a run that `convert` has written as a history."""
+    own_keys = (CLOCK_KEY, SKEW_KEY, UNSURE_KEY)
+    clock, skew, unsure = map(history.get, own_keys)
+    if not (clock or skew or unsure):
+        return history
+    dropped = (*own_keys, "index") if clock or skew else own_keys  # The index only sorts the times.
+    kept = {name: column for name, column in history.columns.items() if name not in dropped}
+    trace = with_sources_from(replace(history, columns=kept), clock)
+    if skew and skew.texts is None:
+        bounds = {**trace.run.bounds, "skew_ns": int(skew.array.max())}
+        trace = replace(trace, run=replace(trace.run, bounds=bounds))
+    if not unsure:
+        return trace
+    advice = "analyze the original logs, or convert them to Parquet"
+    evidence = "it was converted from a run with missing or unclear parts"
+    other = Alternative(IS_WRONG, evidence, advice)
+    guess = Guess(Assumed.READER, "the history is exact", "assumed", advice, [other])
+    return replace(trace, inferred=(*trace.inferred, guess))

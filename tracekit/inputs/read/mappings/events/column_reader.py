@@ -385,12 +385,15 @@ def _are_maps(values: Values) -> bool:
 
 
 def _without_thousands_points(values: Values) -> Values:
-    """Reads ``1.000`` beside ``999`` as a thousand, where all numbers must be whole."""
+    """Reads ``1.008``, and ``1.000`` beside ``999``, as thousands, where all numbers must be whole."""
     texts = values.distinct
     if b"." not in bytes_of(texts)[0].tobytes():
         return values
     has_point = matching(texts, r"\.")
-    if has_point.all() or not matching(texts, r"^[1-9]\d{0,2}\.\d{3}$")[has_point].all():
+    if (
+        matching(texts, r"\.000$").all()
+        or not matching(texts, r"^[1-9]\d{0,2}\.\d{3}$")[has_point].all()
+    ):
         return values
     return Values(values.codes, pc.replace_substring(texts, ".", ""))
 
