@@ -25,8 +25,8 @@ RETIRED = {"not CSV"}
 limit."""
 READERS = ("analysis/follow", "base", "inputs", "trace")
 REASON_POSITIONS = {
-    "SetAside": 1, "rejects.add": 1, "rejects.add_many": 1, "ledger.add": 1, "rows.skip": 1, "log.rows": 1,
-    "log.fields": 1, "self._skip": 1, "self._reject": 1, "_skip_lines": 4, "skip_rows": 3, "keep_rows": 3,
+    "SetAside": 1, "rejects.add": 1, "rejects.add_many": 1, "ledger.add": 1, "rows.skip": 1, "log.skip": 1,
+    "self._skip": 1, "self._reject": 1, "_skip_lines": 4, "skip_rows": 3, "keep_rows": 3,
 }  # fmt: skip
 """The functions that record skipped input, and which of their arguments is the reason."""
 
