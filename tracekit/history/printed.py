@@ -75,14 +75,17 @@ def _ungroup(texts: pa.Array) -> pa.Array:
 def _settle_amounts(trace: Trace, value: Column, ungrouped: pa.Array, is_amount: Bool) -> Trace:
     """Reads a counter. Unless it shows what ``1.250`` is, a violation needs both readings."""
     likely = _replace_rows(value, is_amount, ungrouped)
-    # Whoever prints 1.25 as 1.250 would not print 400 without decimals.
-    has_final_zero = (is_amount & _rows_like(value, r'(?:[1-9]\d|\d[1-9])0"?$')).any()
-    is_mixed = has_final_zero and _rows_like(value, r"^[1-9]\d\d$").any()
-    if is_mixed or not _rows_like(value, MAY_BE_DECIMAL)[is_amount].all():
+    if not _rows_like(value, MAY_BE_DECIMAL)[is_amount].all():
         return _with_value(trace, likely)
 
-    whole = pc.replace_substring_regex(value.texts, r'^"?(-?\d+)[.,]000"?$', r"\1")
-    other = _replace_rows(value, is_amount, whole)
+    if _rows_like(value, r'000"?$')[is_amount].all():
+        whole = pc.replace_substring_regex(value.texts, r'^"?(-?\d+)[.,]000"?$', r"\1")
+        other = _replace_rows(value, is_amount, whole)
+    else:  # A counter holds only integers, so decimals are counted in thousandths.
+        scaled = pc.replace_substring_regex(value.texts, r"^(-?[1-9]\d*)$", r"\1000")
+        other = _replace_rows(
+            value, value.filled, pc.if_else(matching(value.texts, GROUPED), ungrouped, scaled)
+        )
     if _rows_like(value, r"\.000$")[is_amount].all():  # Databases print integers in this way.
         likely, other = other, likely
     chosen = f"{_quote(value, is_amount)} means {_quote(likely, is_amount)}"
