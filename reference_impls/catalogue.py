@@ -8,8 +8,8 @@ import pkgutil
 from functools import cache
 
 import reference_impls.protocols
+from reference_impls.offer import protocol_of
 from reference_impls.runtime.plan import Design
-from reference_impls.runtime.reference import protocol_of
 from tracekit.protocols import Protocol
 
 

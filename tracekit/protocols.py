@@ -8,16 +8,21 @@ several by name.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 
 from tracekit.base.plugins import installed, named
 from tracekit.errors import TracekitError, nearest
+lazy from tracekit.results import CheckResult
 lazy from tracekit.trace.trace import Trace
 
 NETWORKS = ("sync", "async", "partial-sync")
 MAX_NODES = 1000
+STORY = "story"
+"""The key in `Run.other` that tells the faults of a run from a search, one sentence for each."""
+UNSTRUCK = "unstruck"
+"""The key that lists the faults that were asked for, but could not strike."""
 
 
 @dataclass(frozen=True)
@@ -78,6 +83,40 @@ class Setting:
 
 
 @dataclass(frozen=True)
+class Search:
+    """A request to search a protocol's runs for a violation.
+
+    Attributes
+    ----------
+    seconds: how much work to do, as the time that it usually takes.
+    judge: checks a run. Given some of its claims, it may leave out all other checks.
+    reads_all: whether the judge looks at more than the claims, so that all events are needed.
+    say: shows the progress.
+    """
+
+    seconds: float
+    judge: Callable[[Trace, Sequence[str]], Sequence[CheckResult]]
+    reads_all: bool
+    say: Callable[[str], None]
+
+
+@dataclass(frozen=True)
+class Searched:
+    """The outcome of a search.
+
+    Attributes
+    ----------
+    trace: a run with the search's verdict.
+    schedule: the file that repeats it, unless it holds.
+    report: what was tried, as lines with a label.
+    """
+
+    trace: Trace
+    schedule: str
+    report: Sequence[tuple[str, str]]
+
+
+@dataclass(frozen=True)
 class Protocol:
     """A protocol that can be simulated.
 
@@ -97,6 +136,7 @@ class Protocol:
     simulate: produces the trace, and raises TracekitError TK4xx for settings that it cannot run.
         Its second argument, if not None, is called with the number of operations done and their
         total.
+    search: searches short runs for a violation, if the protocol can.
     """
 
     name: str
@@ -115,6 +155,7 @@ class Protocol:
     schedule: str = ""
     simulated_faults: tuple[str, ...] = ()
     networks: tuple[str, ...] = ("async", "sync", "partial-sync")
+    search: Callable[[Simulation, Search], Searched] | None = None
 
 
 @cache

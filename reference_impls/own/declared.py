@@ -1,22 +1,23 @@
 """What every class of a user declares, and how such a class becomes a protocol for tracekit."""
 
+import inspect
 from collections.abc import MutableMapping, MutableSequence, MutableSet, Sequence
 from copy import deepcopy
 from dataclasses import replace
-from functools import partial
+from difflib import get_close_matches
 
-from reference_impls.own.mistakes import run_guarded
-from reference_impls.own.workloads import Timed
-from reference_impls.runtime.cluster import Cluster
+from reference_impls.offer import protocol_of
 from reference_impls.runtime.faults import FAULTS
-from reference_impls.runtime.plan import Design, Progress
-from reference_impls.runtime.reference import plan_of, protocol_of
-from reference_impls.runtime.settings import command, require_known, validate
-from tracekit.base.redaction import redact_path
+from reference_impls.runtime.plan import Design
+from reference_impls.runtime.settings import require_known
+from reference_impls.runtime.watch import CHECK, Invariant
 from tracekit.errors import TracekitError
-from tracekit.protocols import Protocol, Simulation, parse_faults
-from tracekit.trace.provenance.marks import OWN_PROTOCOL
-from tracekit.trace.trace import Trace
+from tracekit.protocols import Protocol, parse_faults
+
+DECLARATIONS = ("claims", "tolerates", "fifo", "invariant", "claims_progress")
+OURS = "reference_impls."
+NEAR = 0.75
+"""How alike two names must be for one to count as a slip."""
 
 
 class Declared:
@@ -25,6 +26,8 @@ class Declared:
     claims: str | Sequence[str] = ()
     tolerates: str | Sequence[str] = ("reordering", "slow", "pause", "clock-drift", "clock-step")
     fifo = False
+    claims_progress = True
+    invariant: Invariant | None = None
 
     @classmethod
     def _design(cls) -> Design:
@@ -34,6 +37,8 @@ class Declared:
     @classmethod
     def _as_tracekit_protocol(cls, name: str, claims: tuple[str, ...]) -> Protocol:
         """tracekit looks for this method, since it does not import this package."""
+        cls._refuse_near_misses()
+        invariant = cls._find_invariant()
         faults = cls.tolerates
         tolerated = parse_faults(faults if isinstance(faults, str) else ",".join(faults))
         for fault in tolerated:
@@ -43,13 +48,16 @@ class Declared:
             design,
             name=name,
             summary=f"Run {cls.__name__} in the simulator",
-            claims=claims,
+            claims=(*claims, CHECK) if invariant and CHECK not in claims else claims,
             bugs={},
             tolerates=tolerated,
             channels={**design.channels, "fifo": cls.fifo},
             transports=("sim",),
+            invariant=invariant,
+            claims_progress=cls.claims_progress,
+            is_own=True,
         )
-        return replace(protocol_of(design), simulate=partial(_simulate, design))
+        return protocol_of(design)
 
     def _copy_class_state(self) -> None:
         """With ``data = {}`` in the class, all replicas would share one store, and always agree."""
@@ -59,26 +67,42 @@ class Declared:
             if is_mutable and not name.startswith("__") and name not in vars(self):
                 setattr(self, name, deepcopy(value))
 
+    @classmethod
+    def _refuse_near_misses(cls) -> None:
+        """With ``tolerate = "crash"``, a broken protocol would pass under the default faults."""
+        written = (vars(base) for base in cls.__mro__ if not base.__module__.startswith(OURS))
+        for members in written:
+            unset = [name for name in DECLARATIONS if name not in members]
+            for name in members:
+                near = get_close_matches(name.lower(), unset, 1, NEAR)
+                if not near or name.startswith("_") or name in DECLARATIONS or _is_used(cls, name):
+                    continue
+                raise TracekitError(
+                    "TK412",
+                    f"{cls.__name__}.{name} has no effect",
+                    near=near,
+                    help="correct its name, or start it with an underscore if it is your own",
+                )
 
-def _simulate(design: Design, simulation: Simulation, progress: Progress | None) -> Trace:
-    if simulation.transport == "tcp":
-        raise TracekitError(
-            "TK402",
-            "your own protocol runs only in the simulator",
-            at="--transport",
-            help="leave it out; for safety, real nodes accept only the reference protocols' messages",
-        )
-    validate(design, simulation)
-    name = redact_path(design.name)
-    cluster = Cluster(plan_of(replace(design, name=name), simulation, progress))
-    has_file = ".py" in design.name  # No command can name a class in a notebook.
-    again = command(design, simulation, None) if has_file else None
-    is_timed = design.workload is Timed
-    if is_timed:  # An election may be over before a fault is due at the usual pace.
-        cluster.nemesis.pace /= (1, 10, 100)[simulation.seed % 3]
+    @classmethod
+    def _find_invariant(cls) -> Invariant | None:
+        invariant = cls.invariant
+        if invariant is None:
+            return None
+        try:
+            parameters = inspect.signature(invariant).bind([]).arguments
+        except TypeError:
+            parameters = {"self": None}
+        if "self" in parameters:
+            raise TracekitError(
+                "TK412",
+                f"{cls.__name__}.invariant must take the list of nodes, and nothing else",
+                want="@staticmethod above def invariant(nodes)",
+            )
+        return invariant
 
-    trace = run_guarded(cluster, again)
-    quiescent = cluster.simulator.is_idle() if is_timed else design.quiescent
-    stored = trace.run.command if has_file else None
-    run = replace(trace.run, system=name, command=stored, quiescent=quiescent)
-    return replace(trace, run=run.with_mark(OWN_PROTOCOL))
+
+def _is_used(cls: type, name: str) -> bool:
+    """Whether a method of a class mentions a name."""
+    members = (inspect.unwrap(one) for base in cls.__mro__ for one in vars(base).values())
+    return any(name in one.__code__.co_names for one in members if inspect.isfunction(one))

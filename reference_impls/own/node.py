@@ -3,12 +3,12 @@
 import dataclasses
 import json
 from collections.abc import Callable, Mapping, Sequence
-from copy import deepcopy
 from functools import partial
 from random import Random
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
+from reference_impls.own.copies import copy_value
 from reference_impls.own.declared import Declared
 from reference_impls.own.workloads import STORE_CLIENTS, Timed
 from reference_impls.runtime.effects import CancelTimer, Effect, Note, Persist, Send, SetTimer
@@ -65,8 +65,14 @@ class Node(Declared):
         """Sends a copy of a named tuple or a dataclass to a node."""
         if to not in self.nodes:
             raise ValueError(f"there is no node {to!r}; the nodes are {', '.join(self.nodes)}")
+        is_named_tuple = isinstance(message, tuple) and hasattr(message, "_asdict")
+        if isinstance(message, type) or not (is_named_tuple or dataclasses.is_dataclass(message)):
+            raise TypeError(
+                f"a message must be an instance of a named tuple or dataclass, not {message!r}"
+            )
         event = self._MESSAGE_PREFIX + type(message).__name__
-        self._effects.append(Send(to, Letter(event, _read_fields(message), deepcopy(message))))
+        copy = copy_value(message)
+        self._effects.append(Send(to, Letter(event, copy, is_shared=copy is message)))
 
     def reply(self, request: Request, value: Any = None) -> None:
         """Completes a client's call, from any node. `value` is a read's result, or None if unset."""
@@ -85,17 +91,19 @@ class Node(Declared):
 
     def persist(self, **values: Any) -> None:
         """Copies values to `stable`, where they survive a crash."""
-        self._cells.update(deepcopy(values))
-        self._effects.append(Persist(deepcopy(values)))
+        stored = _copy_cells(values)
+        for name, value in values.items():
+            self._cells[name] = value if stored[name] is value else copy_value(value)
+        self._effects.append(Persist(stored))
 
     def record(self, event: str, /, **fields: Any) -> None:
         """Records an event for the checks, as in ``record("consensus.decide", value=7)``."""
         domain = event.partition(".")[0]
         vocabulary = find_vocabulary(domain)
-        if vocabulary is None:
+        if vocabulary is None or domain == "own":  # Only the simulator records violations.
             self._effects.append(Note(_as_record(fields), event))
             return
-        columns = {f"{domain}.{name}": deepcopy(value) for name, value in fields.items()}
+        columns = {f"{domain}.{name}": copy_value(value) for name, value in fields.items()}
         known = [*vocabulary.events, *(field.name for field in vocabulary.fields)]
         for name in sorted({event, *columns}.difference(known)):
             raise ValueError(f"no check reads {name}; did you mean {nearest(name, known)[0]}?")
@@ -105,19 +113,23 @@ class Node(Declared):
     def _design(cls) -> Design:
         node = partial(NodeProcess, cls)
         if cls.on_request is Node.on_request:
-            return Design(node, Timed)
+            return Design(node, Timed, is_timed=True)
         return Design(node, STORE_CLIENTS, model="kv", quiescent=True)
 
 
 class Letter(NamedTuple):
-    """A user's message in flight, with the fields of its rows."""
+    """A user's message in flight. If it `is_shared`, it is immutable and needs no copy."""
 
     event: str
-    columns: Mapping[str, str]
     message: Any
+    is_shared: bool
 
     def fields(self) -> Mapping[str, Any]:
-        return self.columns
+        message = self.message
+        if isinstance(message, tuple):
+            return _as_record(message._asdict())  # type: ignore[attr-defined]  # send has checked it
+        names = (field.name for field in dataclasses.fields(message))
+        return _as_record({name: getattr(message, name) for name in names})
 
 
 class NodeProcess:
@@ -134,7 +146,7 @@ class NodeProcess:
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         """Initializes and starts the node. The note gives a restart its row."""
         node = self.node
-        node._cells = deepcopy(stable.cells)
+        node._cells = _copy_cells(stable.cells)
         node.stable = MappingProxyType(node._cells)
         initialized = self.run(stable.started_ns, type(node).__init__, node)
         return [Note({}, "node.start"), *initialized, *self.run(stable.started_ns, node.on_start)]
@@ -142,7 +154,8 @@ class NodeProcess:
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a node's message or a client's request."""
         if isinstance(message, Letter):  # Each duplicate needs its own copy.
-            return self.run(now_ns, self.node.on_message, sender, deepcopy(message.message))
+            copy = message.message if message.is_shared else copy_value(message.message)
+            return self.run(now_ns, self.node.on_message, sender, copy)
         client, number, f, key, text = message.command
         request = Request(client, number, f, key, None if text is None else int(text))
         return self.run(now_ns, self.node.on_request, request)
@@ -160,13 +173,8 @@ class NodeProcess:
         return self.node._effects
 
 
-def _read_fields(message: Any) -> dict[str, str]:
-    if isinstance(message, tuple) and hasattr(message, "_asdict"):
-        return _as_record(message._asdict())
-    if dataclasses.is_dataclass(message) and not isinstance(message, type):
-        names = (field.name for field in dataclasses.fields(message))
-        return _as_record({name: getattr(message, name) for name in names})
-    raise TypeError(f"a message must be an instance of a named tuple or dataclass, not {message!r}")
+def _copy_cells(cells: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: copy_value(value) for name, value in cells.items()}
 
 
 def _as_record(fields: Mapping[str, Any]) -> dict[str, str]:

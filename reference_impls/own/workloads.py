@@ -4,15 +4,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from reference_impls.runtime.effects import Effect
-from reference_impls.runtime.network import MILLISECOND
+from reference_impls.runtime.mistakes import TIME_PER_OPERATION
 from reference_impls.runtime.world import Stage, WithoutClients
 from reference_impls.workloads.kv import REGISTERS, KvClient
 from reference_impls.workloads.kv_store import Command
 from reference_impls.workloads.kv_workload import SETTLE, KvClients
 from reference_impls.workloads.store_messages import Request
 from tracekit.protocols import Simulation
-
-TIME_PER_OPERATION = 3 * MILLISECOND
 
 
 class PatientClient(KvClient):
@@ -35,6 +33,7 @@ class Timed(WithoutClients):
 
     def begin(self, stage: Stage) -> None:
         """Plans the end of the faults and of the run."""
-        duration = TIME_PER_OPERATION * self.simulation.operations
-        stage.later(duration, stage.heal)
-        stage.end(duration + SETTLE)
+        pace = stage.pace
+        duration = pace.faults_ns if pace else TIME_PER_OPERATION * self.simulation.operations
+        calm_ns = max(SETTLE, pace.calm_ns) if pace else SETTLE
+        stage.later(duration, lambda: stage.heal(lambda: stage.end(calm_ns)))

@@ -4,15 +4,19 @@ It adapts the simulator to the `World` that faults act on and the `Stage` that w
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from random import Random
 from typing import Any
 
+from reference_impls.runtime.anchors import Anchors
 from reference_impls.runtime.faults import Nemesis
 from reference_impls.runtime.network import NETWORKS
+from reference_impls.runtime.pace import PacedClient
 from reference_impls.runtime.plan import Plan
 from reference_impls.runtime.process import Process, Stable
 from reference_impls.runtime.recording import Recording
 from reference_impls.runtime.simulator import Host, Simulator
+from reference_impls.runtime.watch import Broken, Watch
 from reference_impls.runtime.world import ChooseCrash
 
 
@@ -20,6 +24,10 @@ class Cluster:
     """One simulated run.
 
     It is the `World` of its nemesis and the `Stage` of its workload; see `world.py`.
+
+    Attributes
+    ----------
+    early_end_ns: when the clients were done, if a fault that was asked for had not struck by then.
     """
 
     def __init__(self, plan: Plan, recording: Recording | None = None) -> None:
@@ -27,6 +35,8 @@ class Cluster:
         self.simulation = plan.simulation
         self.nodes: Sequence[str] = plan.nodes
         self.at_risk: Sequence[str] = plan.nodes
+        self.pace = plan.schedule.pace
+        self.early_end_ns: int | None = None
         network = NETWORKS[plan.simulation.network](plan.random("network"))
         self.network = plan.design.scheduler(plan.simulation, network)
         self.network.fifo = plan.fifo
@@ -39,15 +49,13 @@ class Cluster:
         for index, name in enumerate(plan.nodes):
             random = plan.random(name)
             self._add_host(name, lambda index=index, random=random: plan.make_node(index, random))  # type: ignore[misc]  # bound at once
-        self.nemesis = Nemesis(
-            self,
-            plan.random("faults"),
-            pace=max(1.0, plan.simulation.operations / 1000),
-            repair_ns=plan.repair_ns,
-        )
+        self.nemesis = Nemesis(self, plan.random("faults"), plan.fault_pace, plan.repair_ns)
+        self.anchors = Anchors(self.simulator, self.nemesis, plan.schedule)
+        hosts = [self.simulator.hosts[name] for name in plan.nodes]
+        self.watch = Watch(self.simulator, hosts, plan.design.invariant)
 
     def run(self) -> Recording:
-        """Runs from start to finish.
+        """Runs from start to finish, or to a broken invariant or a failed assert.
 
         Raises
         ------
@@ -56,8 +64,29 @@ class Cluster:
         self.workload.begin(self)  # first, so that immediate faults also hit its processes
         self.plan.begin_faults(self.nemesis)
         self.plan.schedule.check(self.at_risk)
-        self.simulator.run()
+        if self.pace:
+            self.later(self.pace.faults_ns, self.nemesis.stop)
+        try:
+            self.simulator.run()
+        except Broken as broken:
+            self.watch.record_broken(broken)
+        except Exception as error:
+            if not self._is_finding(error):
+                raise
+            self.watch.record_failure(error)
         return self.simulator.recording
+
+    def _is_finding(self, error: Exception) -> bool:
+        """Whether an exception is a violation, and not a mistake in using the simulator.
+
+        A search has seen the nodes run without faults, so whatever they raise under faults is a bug.
+        """
+        simulator = self.simulator
+        if not simulator.is_in_handler or simulator.stepping.name not in self.nodes:
+            return False
+        if isinstance(error, AssertionError) and self.plan.design.is_own:
+            return True
+        return self.pace is not None and not isinstance(error, MemoryError | NotImplementedError)
 
     def _add_host(self, name: str, make: Callable[[], Process]) -> None:
         """Adds a machine with an imperfect clock.
@@ -91,16 +120,27 @@ class Cluster:
         """Starts a process in addition to the nodes."""
         if at_risk:
             self.at_risk = (*self.at_risk, name)
-        self._add_host(name, make)
+        self._add_host(name, partial(self._pace_client, make, self.random(f"{name}/pace")))
+
+    def _pace_client(self, make: Callable[[], Process], random: Random) -> Process:
+        if self.pace is None:
+            return make()
+        return PacedClient(make(), self.pace, random, lambda: self.nemesis.stopped)
 
     def progress(self, done: int, total: int) -> None:
         """Reports the run's progress."""
         if self.plan.progress and (done == total or (done % 64 == 0 and done < total)):
             self.plan.progress(done, total)
 
-    def heal(self) -> None:
-        """Stops all faults."""
-        self.nemesis.stop()
+    def heal(self, then: Callable[[], None]) -> None:
+        """Stops all faults once they have struck. In a short run, they stop at a fixed time."""
+        now = self.simulator.now
+        if self.pace:
+            self.later(max(0, self.pace.faults_ns - now), then)
+            return
+        if self.nemesis.owed and self.early_end_ns is None:
+            self.early_end_ns = now
+        self.nemesis.finish(then)
 
     def settle(self, after_ns: int, action: Callable[[], None]) -> None:
         """Calls `action` `after_ns` after every message in flight has arrived."""

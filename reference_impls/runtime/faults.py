@@ -18,10 +18,14 @@ from dataclasses import dataclass, field
 from functools import partial
 from random import Random
 
-from reference_impls.runtime.crash_points import CrashPoints
+from reference_impls.runtime.crash_points import CrashPoints, find_points
 from reference_impls.runtime.effects import Effect
-from reference_impls.runtime.network import MILLISECOND
+from reference_impls.runtime.network import MILLISECOND, SECOND, Filter
 from reference_impls.runtime.world import World
+
+POLL_NS = 50 * MILLISECOND
+MAX_WAIT_NS = 20 * SECOND
+"""How long a run waits for a fault that may never strike, such as a partition of one node."""
 
 
 @dataclass(frozen=True)
@@ -55,10 +59,14 @@ class Step:
     groups: the sides of a partition. A one-way partition cuts only the direction from the first to
         the second.
     rate: a fraction of messages, or a clock's rate. None leaves the clock's rate unchanged.
-    time_ns: the size of a clock step, the time per step of a slow process, or the length of a
-        pause.
+    time_ns: the size of a clock step, the time per step of a slow process, the length of a pause,
+        or how long a message is held.
     drawn: whether it was drawn at random. Random faults never crash more than a minority of the
         nodes at once.
+    message: the name of the affected messages, or an empty string for all.
+    anchored: whether a step of the protocol triggers it. Nobody knows when that will be, so it
+        spares a majority too.
+    point: for a crash within that step, at which of its points, from 1.
     """
 
     process: str = ""
@@ -66,6 +74,9 @@ class Step:
     rate: float | None = None
     time_ns: int = 0
     drawn: bool = True
+    message: str = ""
+    anchored: bool = False
+    point: int = 0
 
 
 @dataclass(frozen=True)
@@ -84,6 +95,8 @@ class Fault:
     simulated: whether it needs the simulator, which controls each process's clock and steps.
     on_request: whether it occurs only if it is named. Drawing a new fault would change the run
         that each seed gives.
+    like: a protocol that tolerates one of these faults tolerates this one too.
+    takes: the further fields of a `Step` that a schedule may provide.
     """
 
     meaning: str
@@ -96,6 +109,8 @@ class Fault:
     delays: bool = False
     simulated: bool = False
     on_request: bool = False
+    like: tuple[str, ...] = ()
+    takes: tuple[str, ...] = ()
 
 
 @dataclass(eq=False)
@@ -110,6 +125,10 @@ class Nemesis:
     happened: the names of the faults that actually started.
     most_down: the maximum number of nodes that were down at once.
     repairs: how many processes have restarted within the last `repair_ns`.
+    active: the faults that have begun and not ended, with their names.
+    owed: the faults that the user asked for, by name or as a step, and that have yet to strike.
+    last_due_ns: when the last fault with a fixed time is due.
+    last_for_ns: how long the latest injected fault lasts.
     """
 
     world: World
@@ -119,9 +138,12 @@ class Nemesis:
     happened: dict[str, None] = field(default_factory=dict)
     most_down: int = 0
     stopped: bool = False
-    active: set[Step] = field(default_factory=set)
+    active: dict[Step, str] = field(default_factory=dict)
     crash_points: CrashPoints = field(default_factory=CrashPoints)
     repairs: int = 0
+    owed: set[str | Step] = field(default_factory=set)
+    last_due_ns: int = 0
+    last_for_ns: int = 0
 
     def begin(self, names: Iterable[str], ambushes: Sequence[Ambush] = ()) -> None:
         """Starts injecting the named faults at random, and arms the ambushes."""
@@ -130,16 +152,38 @@ class Nemesis:
         for ambush in ambushes:
             self._arm_ambush(ambush)
 
-    def inject(self, name: str, step: Step, for_ns: int) -> None:
-        """Injects one fault immediately. If `for_ns` is 0, it lasts until `stop`."""
+    def inject(self, name: str, step: Step, for_ns: int) -> bool:
+        """Injects one fault immediately, and returns whether that was possible.
+
+        If `for_ns` is 0, it lasts until `stop`.
+        """
+        self.owed.discard(step)
         if self.stopped or not self._begin(name, step):
-            return
+            return False
+        self.last_for_ns = for_ns
         if for_ns:
             self.world.later(for_ns, lambda: None if self.stopped else self._end(name, step))
+        return True
+
+    def finish(self, then: Callable[[], None], waited_ns: int = 0) -> None:
+        """Calls `stop` and `then`, but first lets the owed faults strike and take effect."""
+        if self.owed and not self.stopped and waited_ns < self.last_due_ns + MAX_WAIT_NS:
+            self.world.later(POLL_NS, lambda: self.finish(then, waited_ns + POLL_NS))
+        elif waited_ns:
+            self.world.later(max(SECOND, self.last_for_ns), lambda: self._stop_and(then))
+        else:
+            self._stop_and(then)
+
+    def _stop_and(self, then: Callable[[], None]) -> None:
+        self.stop()
+        then()
 
     def stop(self) -> None:
         """Ends all faults: heals the network and slow machines, and restarts crashed processes."""
         self.stopped = True
+        for step, name in list(self.active.items()):
+            if name in FILTERS:
+                self._end(name, step)
         self.active.clear()
         self.world.network.heal()
         if self.happened:
@@ -164,8 +208,7 @@ class Nemesis:
     def choose_crash(self, step: Step, effects: Sequence[Effect]) -> int | None:
         """Returns after how many effects a process crashes, if at all, and plans its restart."""
         name = step.process
-        within = self.minority() if step.drawn else None
-        if self.stopped or not self._may_crash(name, within):
+        if self.stopped or not self._may_crash(name, self.limit(step)):
             return None
         performed = self.crash_points.choose(effects, self.random)
         if performed is not None:
@@ -174,6 +217,24 @@ class Nemesis:
             downtime = self.random.choice([(1, 20), (20, 400)])
             self.world.later(self.duration(*downtime), lambda: self.restart(name))
         return performed
+
+    def crash_at_point(self, step: Step) -> bool:
+        """Crashes a process within the step that it is about to perform, if it may crash."""
+
+        def choose(effects: Sequence[Effect]) -> int:
+            self.world.crash_in_steps(step.process, None)
+            points = [performed for performed, _ in find_points(effects)]
+            return points[step.point - 1] if step.point <= len(points) else len(effects)
+
+        if not self._may_crash(step.process, self.limit(step)):
+            return False
+        self._count_crash(step.process)
+        self.world.crash_in_steps(step.process, choose)
+        return True
+
+    def limit(self, step: Step) -> int | None:
+        """How many nodes may be down at once after this crash. None means all."""
+        return self.minority() if step.drawn or step.anchored else None
 
     def _may_crash(self, name: str, within: int | None) -> bool:
         if not self.world.is_up(name):
@@ -261,11 +322,12 @@ class Nemesis:
         begun = FAULTS[name].begin(self, step)
         if begun:
             self.happened[name] = None
-            self.active.add(step)
+            self.active[step] = name
+            self.owed.discard(name)
         return begun
 
     def _end(self, name: str, step: Step) -> None:
-        self.active.discard(step)
+        self.active.pop(step, None)
         FAULTS[name].end(self, step)
 
     def _resume(self, fault: Generator[int]) -> None:
@@ -318,7 +380,7 @@ def _message_fault(name: str, rate: float) -> Fault:
 
 
 def _partition(name: str, meaning: str, lasting: tuple[float, float]) -> Fault:
-    """A fault that splits the processes into groups. Only one partition is active at a time."""
+    """A fault that splits the processes into groups. Random ones never overlap."""
 
     def draw(nemesis: Nemesis) -> Sequence[Step]:
         if len(nemesis.world.at_risk) < 2 or nemesis.world.network.blocked:
@@ -329,12 +391,18 @@ def _partition(name: str, meaning: str, lasting: tuple[float, float]) -> Fault:
         nemesis.block(name, step.groups, one_way=name == "one-way-partition")
         return True
 
+    def end(nemesis: Nemesis, step: Step) -> None:
+        nemesis.heal()
+        for other, kind in nemesis.active.items():
+            if kind in ("partition", "one-way-partition") and not other.drawn:
+                FAULTS[kind].begin(nemesis, other)
+
     return Fault(
         meaning=meaning,
         needs=("groups",),
         draw=draw,
         begin=begin,
-        end=lambda nemesis, step: nemesis.heal(),
+        end=end,
         pause=(300, 900),
         lasting=lasting,
     )
@@ -380,16 +448,72 @@ def _omission_fault(name: str, meaning: str) -> Fault:
     return Fault(meaning, ("process", "rate"), draw, begin, end, (300, 900))
 
 
+FILTERS = DROP, HOLD = "drop-messages", "hold-messages"
+
+
+def _filter_fault(name: str, meaning: str, like: tuple[str, ...]) -> Fault:
+    """A fault that drops or holds the messages from one group to another."""
+    holds = name == HOLD
+
+    def draw(nemesis: Nemesis) -> Sequence[Step]:
+        if len(nemesis.world.at_risk) < 2:
+            return ()
+        return [Step(groups=nemesis.split(), time_ns=nemesis.duration(50, 400))]
+
+    def as_filter(step: Step) -> Filter:
+        senders, receivers = step.groups
+        return Filter(senders, receivers, step.message, step.time_ns if holds else None)
+
+    def note(nemesis: Nemesis, event: str, step: Step) -> None:
+        fields = {
+            "fault.groups": [" ".join(group) for group in step.groups],
+            "fault.message": step.message or None,
+            "fault.delay_ns": step.time_ns if holds else None,
+        }
+        nemesis.note(event, **{key: value for key, value in fields.items() if value is not None})
+
+    def begin(nemesis: Nemesis, step: Step) -> bool:
+        nemesis.world.network.filters.append(as_filter(step))
+        note(nemesis, name, step)
+        return True
+
+    def end(nemesis: Nemesis, step: Step) -> None:
+        nemesis.world.network.filters.remove(as_filter(step))
+        note(nemesis, f"{name}-end", step)
+
+    return Fault(
+        meaning=f"{meaning}; only on request",
+        needs=("groups", "time") if holds else ("groups",),
+        draw=draw,
+        begin=begin,
+        end=end,
+        pause=(300, 900),
+        delays=holds,
+        simulated=True,
+        on_request=True,
+        like=like,
+        takes=("message",),
+    )
+
+
 def _crash(nemesis: Nemesis, step: Step, keep: bool = True) -> bool:
-    begun = nemesis.crash(step.process, keep, nemesis.minority() if step.drawn else None)
+    begun = nemesis.crash(step.process, keep, nemesis.limit(step))
     if begun and not keep:
         nemesis.note("disk-loss", **{"fault.process": step.process})
     return begun
 
 
 def _crash_mid_step(nemesis: Nemesis, step: Step) -> bool:
+    if step.point:
+        return nemesis.crash_at_point(step)
     nemesis.world.crash_in_steps(step.process, partial(nemesis.choose_crash, step))
     return True
+
+
+def _crash_mid_step_end(nemesis: Nemesis, step: Step) -> None:
+    nemesis.world.crash_in_steps(step.process, None)
+    if step.point:
+        nemesis.restart(step.process)
 
 
 def _slow(nemesis: Nemesis, step: Step) -> bool:
@@ -513,9 +637,14 @@ FAULTS: Mapping[str, Fault] = {
         ("process",),
         lambda n: [Step(name) for name in n.world.at_risk],
         _crash_mid_step,
-        lambda n, s: n.world.crash_in_steps(s.process, None),
+        _crash_mid_step_end,
         simulated=True,
         on_request=True,
+        takes=("point",),
+    ),
+    DROP: _filter_fault(DROP, "messages from one group to another are lost", ("loss",)),
+    HOLD: _filter_fault(
+        HOLD, "messages from one group to another arrive late", ("reordering", "slow", "pause")
     ),
 }
 """Every fault by name. Its event has the same name, except for crashes, which are events of the

@@ -7,6 +7,7 @@ an unknown global stabilization time, GST.
 
 from collections.abc import Iterable, Mapping
 from random import Random
+from typing import NamedTuple
 
 MILLISECOND = 1_000_000
 SECOND = 1_000 * MILLISECOND
@@ -16,6 +17,27 @@ DELAY_BOUND = 10 * MILLISECOND
 
 HOLD_BACK = 100 * MILLISECOND
 """The maximum extra delay of a reordered message, unless a delay bound applies."""
+
+
+class Filter(NamedTuple):
+    """Drops or holds the messages from some processes to others.
+
+    Attributes
+    ----------
+    message: the name of the messages that it applies to, or an empty string for all.
+    hold_ns: how long each is held. None drops them.
+    """
+
+    senders: tuple[str, ...]
+    receivers: tuple[str, ...]
+    message: str
+    hold_ns: int | None
+
+    def catches(self, sender: str, receiver: str, message: object) -> bool:
+        """Whether it applies to a message. What a process sends to itself crosses no link."""
+        if sender == receiver or sender not in self.senders or receiver not in self.receivers:
+            return False
+        return not self.message or self.message == getattr(message, "event", None)
 
 
 class Network:
@@ -29,6 +51,7 @@ class Network:
     blocked: the pairs (sender, receiver) whose messages are dropped.
     send_omission, receive_omission: by process, the fraction of its outgoing or incoming messages
         that it loses.
+    filters: the filters in force.
     fifo: whether messages between the same sender and receiver keep their order.
     """
 
@@ -42,6 +65,7 @@ class Network:
         self.blocked: set[tuple[str, str]] = set()
         self.send_omission: dict[str, float] = {}
         self.receive_omission: dict[str, float] = {}
+        self.filters: list[Filter] = []
 
     def heal(self) -> None:
         """Removes all network faults."""
@@ -49,6 +73,7 @@ class Network:
         self.blocked.clear()
         self.send_omission.clear()
         self.receive_omission.clear()
+        self.filters.clear()
 
     def bounds(self) -> Mapping[str, int]:
         """The bounds that the model guarantees, as the trace declares them."""
@@ -57,10 +82,7 @@ class Network:
     def arrivals(
         self, sender: str, receiver: str, now: int, message: object = None
     ) -> Iterable[int]:
-        """The arrival times of a message sent now: usually one, none if lost, two if duplicated.
-
-        Only adversarial schedulers look at `message`.
-        """
+        """The arrival times of a message sent now: usually one, none if lost, two if duplicated."""
         if self.blocked and (sender, receiver) in self.blocked:
             return ()
         chance = self.random.random
@@ -68,7 +90,14 @@ class Network:
             return ()
         if (self.send_omission or self.receive_omission) and self._omitted(sender, receiver):
             return ()
+        held_ns = 0
+        for one in self.filters:
+            if one.catches(sender, receiver, message):
+                if one.hold_ns is None:
+                    return ()
+                held_ns = max(held_ns, one.hold_ns)
 
+        now += held_ns
         arrival = now + self.delay(now)
         if self.reordering and chance() < self.reordering:
             arrival = self.held_back(now, arrival)

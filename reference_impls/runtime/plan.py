@@ -6,10 +6,11 @@ from random import Random
 from typing import Any
 
 from reference_impls.runtime.byzantine import Byzantine, Strategy, chosen
-from reference_impls.runtime.faults import FAULTS, Ambush, Nemesis
+from reference_impls.runtime.faults import FAULTS, HOLD, Ambush, Nemesis
 from reference_impls.runtime.network import Network
 from reference_impls.runtime.process import Process
 from reference_impls.runtime.schedule import Schedule
+from reference_impls.runtime.watch import Invariant
 from reference_impls.runtime.world import Workload
 from tracekit.protocols import Mutant, Setting, Simulation
 
@@ -85,6 +86,10 @@ class Design:
     scheduler: wraps the network to control when messages arrive. It applies to simulated runs only.
     networks: the networks on which its claims hold, default first. Any other network breaks an
         assumption.
+    invariant: what must be true of the nodes after each step.
+    claims_progress: whether a search takes a stuck run for a bug.
+    is_own: whether a user wrote it.
+    is_timed: whether it has no clients, and runs for a fixed time.
     """
 
     node: MakeNode
@@ -114,6 +119,10 @@ class Design:
     networks: tuple[str, ...] = ("async", "sync", "partial-sync")
     default_nodes: int = 3
     minimum_nodes: int = 1
+    invariant: Invariant | None = None
+    claims_progress: bool = True
+    is_own: bool = False
+    is_timed: bool = False
 
     def tolerated(self, settings: Mapping[str, str]) -> Sequence[str]:
         """The faults that it tolerates under these settings.
@@ -145,12 +154,25 @@ class Plan:
     @property
     def tolerates(self) -> Sequence[str]:
         """The faults that the protocol tolerates under this run's settings."""
-        return self.design.tolerated(self.simulation.settings)
+        named = self.design.tolerated(self.simulation.settings)
+        implied = [name for name, fault in FAULTS.items() if set(fault.like) & set(named)]
+        if "async" not in self.design.networks and HOLD in implied:
+            implied.remove(HOLD)
+        return list(dict.fromkeys([*named, *implied]))
+
+    @property
+    def fault_pace(self) -> float:
+        """Scales the pauses between random faults. See `Nemesis.pace`."""
+        pace = max(1.0, self.simulation.operations / 1000)
+        if self.design.is_timed:  # An election may be over before a fault is due at the usual pace.
+            pace /= (1, 10, 100)[self.simulation.seed % 3]
+        return pace
 
     @property
     def repair_ns(self) -> int:
         """How long crashes must pause after a restart. Ordinary ones have their own pauses."""
-        return self.design.repair_ns if "mid-step-crash" in self.schedule.kinds else 0
+        is_dense = self.schedule.pace or "mid-step-crash" in self.schedule.kinds
+        return self.design.repair_ns if is_dense else 0
 
     @property
     def fifo(self) -> bool:

@@ -5,6 +5,7 @@ The clocks belong to the recorder and not to the process, so a crash does not re
 
 from array import array
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -16,6 +17,9 @@ from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.run import Run
 from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary import find_vocabulary
+
+LOGICAL_CLOCKS = ("lamport", "vclock")
 
 
 class Clocks:
@@ -73,6 +77,8 @@ class Recording:
     Fields that every row has go into one array per column, which takes a third of the memory of a
     builder's lists. The protocol's sparse fields go into the builder.
     """
+
+    has_messages = True
 
     def __init__(self) -> None:
         self.builder = TraceBuilder()
@@ -156,6 +162,31 @@ class Recording:
             # The value column must exist even if every operation is a read that returned nothing.
             columns["value"] = Column(np.zeros(len(self), np.int64), np.zeros(len(self), np.bool_))
         return spell_out_nil(self.builder.build(at="simulator", columns=columns))
+
+
+class History(Recording):
+    """Keeps only the calls, the faults and the events that checks know, which is much faster."""
+
+    has_messages = False
+
+    def event(
+        self,
+        process: str,
+        clocks: Clocks,
+        kind: str,
+        name: str | None,
+        time_ns: int,
+        true_time_ns: int,
+        fields: Mapping[str, Any],
+    ) -> None:
+        if kind != "internal" or find_vocabulary((name or "").partition(".")[0]):
+            super().event(process, clocks, kind, name, time_ns, true_time_ns, fields)
+
+    def trace(self, run: Run) -> Trace:
+        """Leaves out the logical clocks, which have missed the messages."""
+        trace = super().trace(run)
+        kept = {name: one for name, one in trace.columns.items() if name not in LOGICAL_CLOCKS}
+        return replace(trace, columns=kept)
 
 
 def _int64(values: array[int]) -> NDArray[np.int64]:

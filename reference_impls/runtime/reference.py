@@ -1,42 +1,31 @@
-"""Turns a protocol's design into what tracekit offers: a description, and a function to run it."""
+"""Runs a protocol's design as a user asks, and declares in the trace what kind of run it was."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
+from pathlib import Path
+from typing import Any
 
 from reference_impls.runtime.cluster import Cluster
 from reference_impls.runtime.faults import FAULTS, Nemesis
+from reference_impls.runtime.mistakes import run_guarded
+from reference_impls.runtime.network import SECOND
 from reference_impls.runtime.plan import Design, Plan, Progress
-from reference_impls.runtime.schedule import SCHEDULE, Schedule, schedule_of
+from reference_impls.runtime.schedule import Schedule, Scripted, draw_faults, unknown_fault
+from reference_impls.runtime.schedule_file import read_schedule
 from reference_impls.runtime.settings import command, coverage, validate
+from reference_impls.runtime.story import tell_faults
+from reference_impls.runtime.watch import CHECK, STEPS
 from tracekit.base.redaction import redact_path
 from tracekit.errors import TracekitError
-from tracekit.protocols import Protocol, Simulation
-from tracekit.trace.run import Run
+from tracekit.inputs.find.samples import find_schedule
+from tracekit.protocols import STORY, UNSTRUCK, Simulation
+from tracekit.trace.provenance.marks import OWN_PROTOCOL
+from tracekit.trace.run import PROGRESS, Run
 from tracekit.trace.trace import Trace
 
-
-def protocol_of(design: Design) -> Protocol:
-    """Converts a design to the form that tracekit uses."""
-    return Protocol(
-        name=design.name,
-        summary=design.summary,
-        reference=design.reference,
-        claims=design.claims,
-        mutants=tuple(bug.mutant for bug in design.bugs.values()),
-        faults={name: FAULTS[name].meaning for name in design.tolerates},
-        other_faults={
-            name: fault.meaning for name, fault in FAULTS.items() if name not in design.tolerates
-        },
-        simulate=lambda simulation, progress: simulate(design, simulation, progress),
-        default_nodes=design.default_nodes,
-        minimum_nodes=design.minimum_nodes,
-        settings=design.settings,
-        transports=design.transports,
-        schedule_keys={name: fault.needs for name, fault in FAULTS.items()},
-        schedule=SCHEDULE,
-        simulated_faults=tuple(name for name, fault in FAULTS.items() if fault.simulated),
-        networks=design.networks,
-    )
+NEMESIS = "nemesis"
+"""The name for the default, which draws faults from the seed."""
+NO_FAULT_STRUCK = "no fault struck, so the run says nothing about faults"
 
 
 def simulate(design: Design, simulation: Simulation, progress: Progress | None = None) -> Trace:
@@ -44,34 +33,109 @@ def simulate(design: Design, simulation: Simulation, progress: Progress | None =
 
     Raises
     ------
-    TracekitError: TK401 to TK408 (see `validate` and `plan_of`), and over TCP TK409 and TK410 (see
-        `run_processes`).
+    TracekitError: TK401 to TK408 (see `validate` and `plan_of`), over TCP TK409 and TK410 (see
+        `run_processes`), and TK413 and TK414 for a user's mistakes.
     """
+    simulation = with_saved_settings(design, simulation)
     validate(design, simulation)
     plan = plan_of(design, simulation, progress)
     return RUNTIMES[simulation.transport](plan)
 
 
+def with_saved_settings(design: Design, simulation: Simulation) -> Simulation:
+    """Fills in what a schedule says about its run, where the user has left the defaults."""
+    path = _find_file(simulation)
+    if path is None:
+        return simulation
+    saved = read_schedule(path)[1]
+    settings = {name: str(value) for name, value in saved.pop("settings", {}).items()}
+    default = Simulation(design.default_nodes, network=design.networks[0])
+    unset = {
+        name: value
+        for name, value in saved.items()
+        if getattr(simulation, name) == getattr(default, name)
+    }
+    return replace(simulation, **unset, settings={**settings, **simulation.settings})
+
+
 def run_simulated(plan: Plan) -> Trace:
     """Runs a plan in the simulator."""
-    return run_cluster(Cluster(plan))
+    cluster = _run(Cluster(plan))
+    if plan.schedule.is_named and cluster.early_end_ns is not None:
+        # A fault that comes after the last operation tests little, so start over with earlier ones.
+        hurried = Cluster(plan)
+        hurried.nemesis.pace = min(plan.fault_pace, max(cluster.early_end_ns / SECOND, 0.01))
+        cluster = _run(hurried)
+    return trace_of(cluster)
 
 
-def run_cluster(cluster: Cluster) -> Trace:
-    """Runs a simulated cluster to its end."""
+def _run(cluster: Cluster) -> Cluster:
+    if cluster.plan.design.is_own:
+        run_guarded(cluster)
+    else:
+        cluster.run()
+    return cluster
+
+
+def trace_of(cluster: Cluster) -> Trace:
+    """Returns the trace of a simulated cluster that has run."""
     plan = cluster.plan
-    recording = cluster.run()
-    return recording.trace(
-        replace(
-            declared(plan),
-            coverage=coverage(recording.processes),
-            bounds={
-                **plan.design.bounds,
-                **({} if plan.schedule.delays else cluster.network.bounds()),
-            },
-            broken_assumptions=broken_assumptions(plan, cluster.nemesis),
-        )
+    recording = cluster.simulator.recording
+    run = declared(plan)
+    has_delays = any(FAULTS[kind].delays for kind in cluster.nemesis.happened)
+    network_bounds = {} if plan.schedule.delays or has_delays else cluster.network.bounds()
+    run = replace(
+        run,
+        coverage=coverage(recording.processes),
+        bounds={**plan.design.bounds, **network_bounds},
+        broken_assumptions=broken_assumptions(plan, cluster.nemesis),
+        other={**run.other, **_describe_faults(cluster)},
     )
+    if plan.design.is_timed:
+        run = replace(run, quiescent=cluster.simulator.is_idle())
+    if plan.schedule.script and not cluster.nemesis.happened and not cluster.watch.is_violated:
+        run = replace(run, unread=(NO_FAULT_STRUCK,) if cluster.nemesis.owed else ())
+    try:
+        return recording.trace(_with_watched(run, cluster))
+    except TracekitError as error:
+        if error.code == "TK104":  # The rows become columns only at the end.
+            error.help = "give this field the same type in every call of self.record"
+        raise
+
+
+def _describe_faults(cluster: Cluster) -> dict[str, Any]:
+    """Tells a short run's faults, and lists those that were asked for in vain."""
+    facts: dict[str, Any] = {}
+    if cluster.pace and cluster.simulator.recording.has_messages:
+        facts[STORY] = tell_faults(list_struck(cluster))
+    owed = cluster.nemesis.owed
+    schedule = cluster.plan.schedule
+    unstruck = [name for name in schedule.names if name in owed]
+    unstruck += [entry.fault for entry in schedule.script if entry.step in owed]
+    if unstruck and not cluster.watch.is_violated:
+        facts[UNSTRUCK] = unstruck
+    return facts
+
+
+def list_struck(cluster: Cluster) -> list[Scripted]:
+    """Returns the single faults that have had their turn, in order of time."""
+    script = cluster.plan.schedule.script
+    timed = [one for one in script if not one.after and one.step not in cluster.nemesis.owed]
+    return sorted([*timed, *cluster.anchors.struck], key=lambda entry: entry.at_ns)
+
+
+def _with_watched(run: Run, cluster: Cluster) -> Run:
+    """Adds the claims about the invariant and about progress."""
+    watch = cluster.watch
+    claims = run.claims or ()
+    if watch.invariant:
+        run = replace(run, other={**run.other, STEPS: watch.steps})
+    if watch.is_violated:  # The run was stopped, so it is neither idle nor stuck.
+        safety = tuple(claim for claim in claims if claim not in (PROGRESS, CHECK))
+        return replace(run, claims=(*safety, CHECK), quiescent=None)
+    if cluster.pace and cluster.pace.claims_progress and PROGRESS not in claims:
+        return replace(run, claims=(*claims, PROGRESS))
+    return run
 
 
 def run_over_tcp(plan: Plan) -> Trace:
@@ -123,12 +187,43 @@ def plan_of(design: Design, simulation: Simulation, progress: Progress | None = 
     return Plan(design, replace(simulation, settings=settings), bug, schedule, progress)
 
 
+def schedule_of(simulation: Simulation, tolerated: Collection[str]) -> Schedule:
+    """The requested faults of a run. By default, some of the tolerated ones are drawn.
+
+    Raises
+    ------
+    TracekitError: TK403 for an unknown fault; TK406 for a file that is not a schedule.
+    """
+    asked = simulation.faults
+    if asked is None or asked == (NEMESIS,):
+        return Schedule(draw_faults(simulation.seed, tolerated))
+    if path := _find_file(simulation):
+        return read_schedule(path)[0]
+    for name in asked:
+        if name not in FAULTS:
+            raise unknown_fault(name, "--faults")
+    return Schedule(tuple(dict.fromkeys(asked)), is_named=True)
+
+
+def _find_file(simulation: Simulation) -> Path | None:
+    asked = simulation.faults or ()
+    is_file = len(asked) == 1 and asked[0].endswith(".toml")
+    return find_schedule(Path(asked[0])) if is_file else None
+
+
 def possible_faults(transport: str, names: Iterable[str]) -> tuple[str, ...]:
     """Those of the named faults that the transport can inject."""
     return tuple(name for name in names if transport == "sim" or not FAULTS[name].simulated)
 
 
 def _refuse_impossible(transport: str, schedule: Schedule) -> None:
+    if transport != "sim" and (schedule.pace or any(entry.after for entry in schedule.script)):
+        raise TracekitError(
+            "TK408",
+            "a schedule with [run] or `after` can only be simulated",
+            at=f"--transport {transport}",
+            help="use --transport sim",
+        )
     possible = possible_faults(transport, FAULTS)
     for name in schedule.kinds:
         if name not in possible:
@@ -143,14 +238,12 @@ def _refuse_impossible(transport: str, schedule: Schedule) -> None:
 
 def declared(plan: Plan) -> Run:
     """The trace's declarations, as far as they are known before the run."""
-    design = plan.design
+    design = replace(plan.design, name=redact_path(plan.design.name))
     faults = plan.simulation.faults
     simulation = replace(plan.simulation, faults=faults and tuple(map(redact_path, faults)))
-    return Run(
-        system=(
-            f"{design.name}, reference "
-            f"implementation{f', mutant {simulation.mutant}' if plan.bug else ''}"
-        ),
+    mutant = f", mutant {simulation.mutant}" if plan.bug else ""
+    run = Run(
+        system=design.name if design.is_own else f"{design.name}, reference implementation{mutant}",
         protocol=design.name,
         network=simulation.network,
         seed=simulation.seed,
@@ -168,6 +261,7 @@ def declared(plan: Plan) -> Run:
             **({"settings": dict(simulation.settings)} if simulation.settings else {}),
         },
     )
+    return run.with_mark(OWN_PROTOCOL) if design.is_own else run
 
 
 NETWORK_NAMES = {
@@ -192,12 +286,14 @@ WHAT_HAPPENED = {
     "byzantine": "A node was Byzantine",
     "send-omission": "A node failed to send messages",
     "receive-omission": "A node failed to receive messages",
+    "drop-messages": "Messages were lost",
+    "hold-messages": "Messages were held back",
 }
 
 
 def broken_assumptions(plan: Plan, nemesis: Nemesis) -> tuple[str, ...]:
     """The conditions of the run that the protocol does not claim to tolerate."""
-    name = plan.design.name
+    name = redact_path(plan.design.name)
     f = plan.design.f(plan.simulation.nodes)
     tolerated = plan.tolerates
     faults = [

@@ -27,6 +27,13 @@ def validate(design: Design, simulation: Simulation) -> None:
             want=f"{design.minimum_nodes} or more",
         )
 
+    if design.is_own and simulation.transport == "tcp":
+        raise TracekitError(
+            "TK402",
+            "your own protocol runs only in the simulator",
+            at="--transport",
+            help="leave it out; for safety, real nodes accept only the reference protocols' messages",
+        )
     require_known("TK402", "network", simulation.network, NETWORKS, "--network")
     require_known(
         "TK402",
@@ -67,8 +74,13 @@ def require_known(code: str, what: str, name: str, known: Collection[str], at: s
     )
 
 
-def command(design: Design, simulation: Simulation, bug: Bug | None) -> str:
-    """The command that reproduces the run. Options with their default value are omitted."""
+def command(design: Design, simulation: Simulation, bug: Bug | None, *more: str) -> str | None:
+    """The command that reproduces the run. Options with their default value are omitted.
+
+    No command can name a class in a notebook.
+    """
+    if design.is_own and ".py" not in design.name:
+        return None
     options: Mapping[str, tuple[object, object]] = {
         "--network": (simulation.network, design.networks[0]),
         "--transport": (simulation.transport, "sim"),
@@ -95,7 +107,7 @@ def command(design: Design, simulation: Simulation, bug: Bug | None) -> str:
         default = bug.settings.get(name, setting.default) if bug else setting.default
         if simulation.settings.get(name, default) != default:
             words += f"--{name}", simulation.settings[name]
-    return quoted("tracekit", *words, "-o", "run.parquet")
+    return quoted("tracekit", *words, *more, "-o", "run.parquet")
 
 
 def coverage(processes: Sequence[str]) -> Mapping[str, Mapping[str, bool]]:

@@ -41,6 +41,8 @@ class Host:
     deadlines: when each timer expires, in true time.
     pending: when each timer's heap entry is due. This is never later than its deadline.
     choose_crash: decides whether it crashes within a step.
+    is_torn: whether it is down after such a crash. Its process has then run further than its
+        effects.
     """
 
     def __init__(self, name: str, make: Callable[[], Process], recording: Recording) -> None:
@@ -51,6 +53,7 @@ class Host:
         self.stable = Stable()
         self.up = False
         self.started = False
+        self.has_crashed = False
         self.done = False
         self.rate = 1.0
         self.offset_ns = 0
@@ -59,6 +62,7 @@ class Host:
         self.deadlines: dict[str, int] = {}
         self.pending: dict[str, int] = {}
         self.choose_crash: ChooseCrash | None = None
+        self.is_torn = False
 
     def clock(self, now: int) -> int:
         """Reads the host's physical clock at the true time `now`."""
@@ -66,19 +70,22 @@ class Host:
 
 
 class Envelope:
-    """A message in flight, with the logical clocks of its send."""
+    """A message in flight, with the fields and logical clocks of its send if that is recorded."""
 
     __slots__ = ("fields", "id", "lamport", "message", "sender", "vector")
 
-    def __init__(
-        self, id: int, sender: str, message: Message, lamport: int, vector: list[int]
-    ) -> None:
+    fields: Mapping[str, Any]
+    lamport: int
+    vector: list[int]
+
+    def __init__(self, id: int, sender: str, message: Message) -> None:
         self.id = id
         self.sender = sender
         self.message = message
-        self.fields = message.fields()
-        self.lamport = lamport
-        self.vector = vector
+
+
+Cause = Envelope | str | None
+"""What causes a step: a message, a timer by its name, or a start."""
 
 
 class Simulator:
@@ -92,6 +99,11 @@ class Simulator:
     on_completed: called after each operation completes, with the number completed so far.
     on_done: called when a process finishes.
     on_event: by event name, a function that is called with the host after each such event.
+    before_effects: called with each step, once its handler has returned.
+    after_step: called with the host once the effects are performed.
+    steps, messages: how many there have been.
+    stepping, cause: the host and the cause of the latest step.
+    is_in_handler: whether that step's handler has not returned yet.
     """
 
     def __init__(self, network: Network, recording: Recording, domain: str) -> None:
@@ -109,9 +121,13 @@ class Simulator:
         self._pushed = 0
         self._entry = 0  # the number of the entry that is being executed
         self._deferred: set[int] = set()  # entries that wait for a busy host
-        self._messages = 0
-        self._steps = 0
-        self._cause: tuple[str, Envelope | str | None] = ("", None)
+        self.before_effects: Callable[[Host, Cause, Sequence[Effect]], None] | None = None
+        self.after_step: Callable[[Host], None] | None = None
+        self.messages = 0
+        self.steps = 0
+        self.stepping: Host
+        self.cause: Cause = None
+        self.is_in_handler = False
         self.most_work = math.inf
 
     def add(self, host: Host) -> None:
@@ -143,17 +159,28 @@ class Simulator:
 
     def describe_step(self) -> str:
         """Says which step is being performed, and what has caused it."""
-        name, cause = self._cause
+        cause = self.cause
         doing = "starting" if cause is None else f"handling the timer {cause}"
         if isinstance(cause, Envelope):
             doing = f"handling {cause.message.event} from {cause.sender}"
-        return f"step {self._steps:,}, while {name} was {doing}"
+        return f"step {self.steps:,}, while {self.stepping.name} was {doing}"
 
-    def _begin_step(self, host: Host, cause: Envelope | str | None) -> None:
-        self._steps += 1
-        self._cause = (host.name, cause)
-        if self._steps + self._messages > self.most_work:
+    def record_last(self, notes: Sequence[Note]) -> None:
+        """Records notes of the latest step, after the receive if its handler never returned."""
+        if self.is_in_handler and isinstance(self.cause, Envelope):
+            self._record_cause(self.stepping, "receive", self.cause, _EMPTY_NOTE)
+        elif self.is_in_handler and self.cause is None and self.stepping.has_crashed:
+            self._record(self.stepping, "restart", None, {})
+        for note in notes:
+            self._record(self.stepping, "internal", note.name, note.fields)
+
+    def _begin_step(self, host: Host, cause: Cause) -> None:
+        self.steps += 1
+        self.stepping = host
+        self.cause = cause
+        if self.steps + self.messages > self.most_work:
             raise TooMuchWork
+        self.is_in_handler = True
 
     def run(self) -> None:
         """Runs to the end.
@@ -181,6 +208,7 @@ class Simulator:
         is_restart = host.started
         host.process = host.make()
         host.up = host.started = True
+        host.is_torn = False
         host.busy_until = self.now
         host.stable.started_ns = host.clock(self.now)
         self._step(
@@ -193,6 +221,7 @@ class Simulator:
         It loses its volatile state, its timers and any message that arrives while it is down.
         """
         host.up = False
+        host.has_crashed = True
         host.deadlines.clear()
         self._record(host, "crash", f"{self.domain}.crash", {})
 
@@ -269,12 +298,18 @@ class Simulator:
         self, host: Host, kind: str, effects: Sequence[Effect], envelope: Envelope | None
     ) -> None:
         """Performs a step, or the part of it that precedes a crash."""
+        self.is_in_handler = False
+        if self.before_effects:
+            self.before_effects(host, self.cause, effects)
         performed = host.choose_crash(effects) if host.choose_crash else None
         if performed is None:
             self._perform(host, kind, effects, envelope)
         else:
             self._perform(host, kind, effects[:performed], envelope)
             self.crash(host)
+            host.is_torn = True
+        if self.after_step:
+            self.after_step(host)
 
     def _perform(
         self, host: Host, kind: str, effects: Sequence[Effect], envelope: Envelope | None
@@ -315,6 +350,9 @@ class Simulator:
         if envelope is None:
             self._record(host, kind, note.name, note.fields)
             return
+        if not self.recording.has_messages:
+            self._announce(host, envelope.message.event)
+            return
         host.clocks.merge(envelope.lamport, envelope.vector)
         fields = {"message": envelope.id, "peer": envelope.sender, **envelope.fields, **note.fields}
         self._record(host, kind, envelope.message.event, fields)
@@ -323,17 +361,22 @@ class Simulator:
         self.recording.event(
             host.name, host.clocks, kind, name, host.clock(self.now), self.now, fields
         )
-        if kind != "send" and name in self.on_event:
+        if kind != "send":
+            self._announce(host, name)
+
+    def _announce(self, host: Host, name: str | None) -> None:
+        if name in self.on_event:
             self.on_event[name](host)
 
     def _send(self, host: Host, to: str, message: Message) -> None:
-        self._messages += 1
-        envelope = Envelope(self._messages, host.name, message, 0, host.clocks.vector)
-        self._record(
-            host, "send", message.event, {"message": envelope.id, "peer": to, **envelope.fields}
-        )
-        envelope.lamport = host.clocks.lamport
-        envelope.vector = host.clocks.vector.copy()
+        self.messages += 1
+        envelope = Envelope(self.messages, host.name, message)
+        if self.recording.has_messages:
+            envelope.fields = message.fields()
+            fields = {"message": envelope.id, "peer": to, **envelope.fields}
+            self._record(host, "send", message.event, fields)
+            envelope.lamport = host.clocks.lamport
+            envelope.vector = host.clocks.vector.copy()
         receiver = self.hosts[to]
         for arrival in self.network.arrivals(host.name, to, self.now, message):
             self.at(arrival, self._deliver, receiver, envelope)

@@ -10,6 +10,7 @@ from typing import Any, Protocol
 
 from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.network import Network
+from reference_impls.runtime.pace import Pace
 from reference_impls.runtime.process import Process
 from tracekit.protocols import Simulation
 
@@ -73,10 +74,12 @@ class Stage(Protocol):
     ----------
     simulation: the requested run.
     nodes: the processes that run the protocol.
+    pace: the settings of a short run, as a search makes them. None for an ordinary run.
     """
 
     simulation: Simulation
     nodes: Sequence[str]
+    pace: Pace | None
 
     def random(self, purpose: str) -> Random:
         """An independent random generator per purpose, so an extra draw in one affects no other."""
@@ -93,8 +96,11 @@ class Stage(Protocol):
     def progress(self, done: int, total: int) -> None:
         """Reports the run's progress."""
 
-    def heal(self) -> None:
-        """Stops all faults, and repairs whatever is partitioned, slow or down."""
+    def heal(self, then: Callable[[], None]) -> None:
+        """Stops all faults, repairs whatever is partitioned, slow or down, and calls `then`.
+
+        That waits until the faults that the user asked for have struck.
+        """
 
     def settle(self, after_ns: int, action: Callable[[], None]) -> None:
         """Calls `action` `after_ns` after every message in flight has arrived."""

@@ -39,8 +39,7 @@ class CountedWorkload(WithoutClients):
             self._wind_down()
 
     def _wind_down(self) -> None:
-        self.stage.heal()
-        self.stage.rest()
+        self.stage.heal(self.stage.rest)
 
     def _watch(self, before: int) -> None:
         if self.finished == self.total:

@@ -72,6 +72,7 @@ class Quota:
     number: how many operations it has started. It writes `number * clients + index`, so no value is
         written twice.
     seen: the value that it last saw at each key, which its next cas expects.
+    has_given_up: whether its latest operation got no response.
     """
 
     index: int
@@ -81,6 +82,7 @@ class Quota:
     mix: Mix
     number: int = 0
     seen: dict[str, str] = field(default_factory=dict)
+    has_given_up: bool = False
 
     @property
     def new(self) -> str:
@@ -133,6 +135,7 @@ class KvClient:
             if self.asks == "leader":
                 self.server = self._next_server()
             return self._ask(command)
+        self.quota.has_given_up = True
         end = Operation("info", command.number, command.f, command.key, command.value)
         return [end, Done()]
 
@@ -157,6 +160,7 @@ class KvClient:
             return [Done()]
         quota.left -= 1
         quota.number += 1
+        quota.has_given_up = False
         if self.asks == "any":
             self.server = self.random.choice(self.servers)
         command = self.command = self._choose()
@@ -259,7 +263,7 @@ def _objects(quota: Quota, random: Random) -> tuple[str, str, str | None]:
 
 
 def _read_next_key(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    return "read", quota.mix.objects[quota.number - 1], None
+    return "read", quota.mix.objects[-quota.left - 1], None
 
 
 REGISTERS_WITH_CAS = Mix(_with_cas)
@@ -273,9 +277,8 @@ def registers(operations: int) -> int:
     return max(3, operations // 80)
 
 
-def quotas(operations: int, clients: int, mix: Mix) -> dict[str, Quota]:
+def quotas(operations: int, clients: int, keys: int, mix: Mix) -> dict[str, Quota]:
     """Divides the operations among the clients c1, c2, ..."""
-    keys = registers(operations)
     return {
         f"c{i + 1}": Quota(
             i, clients, operations // clients + (i < operations % clients), keys, mix
@@ -284,8 +287,7 @@ def quotas(operations: int, clients: int, mix: Mix) -> dict[str, Quota]:
     }
 
 
-def final_reads(servers: int, operations: int, mix: Mix) -> dict[str, Quota]:
+def final_reads(servers: int, keys: Sequence[str]) -> dict[str, Quota]:
     """Creates one reader per server (r1, r2, ...), each of which reads every key once."""
-    keys = mix.keys(registers(operations))
     reads = Mix(_read_next_key, tuple(keys))
     return {f"r{i + 1}": Quota(i, servers, len(keys), 0, reads) for i in range(servers)}

@@ -15,6 +15,7 @@ from reference_impls.workloads.kv import (
     Quota,
     final_reads,
     quotas,
+    registers,
 )
 from reference_impls.workloads.kv_store import Command
 from tracekit.protocols import Simulation
@@ -22,6 +23,8 @@ from tracekit.protocols import Simulation
 SETTLE = SECOND
 """How long the run continues without faults or clients: before any final reads, and again at the
 end."""
+MAX_ATTEMPTS = 12
+"""How often a final reader of a short run tries. That many failures show a store to be stuck."""
 
 
 @dataclass(frozen=True)
@@ -69,7 +72,11 @@ class KvWorkload:
     def begin(self, stage: Stage) -> None:
         """Starts the clients."""
         self.stage = stage
-        self.quotas = quotas(self.simulation.operations, self.simulation.clients, self.clients.mix)
+        operations = self.simulation.operations
+        self.keys = stage.pace.keys if stage.pace else registers(operations)
+        self.quotas = quotas(operations, self.simulation.clients, self.keys, self.clients.mix)
+        if stage.pace:
+            stage.later(stage.pace.faults_ns, self._stop_clients)
         for client in self.quotas:
             self._start(client, 1)
 
@@ -84,14 +91,19 @@ class KvWorkload:
         """
         client, incarnation = self.client_of[name]
         self.active -= 1
-        if self.quotas[client].left:
+        quota = self.quotas[client]
+        if self.stage.pace and self.over and quota.has_given_up and incarnation < MAX_ATTEMPTS:
+            # A store may serve at its leader alone, so the reader tries the next server.
+            quota.index += 1
+            quota.left += 1
+        if quota.left:
             self._start(client, incarnation + 1)
         elif not self.active:
             self._wind_down()
 
     def _start(self, client: str, incarnation: int) -> None:
         name = client if incarnation == 1 else f"{client}.{incarnation}"
-        asks = "home" if self.over else self.clients.asks
+        asks = "home" if self.over and self.clients.final_reads else self.clients.asks
         quota = self.quotas[client]
         random = self.stage.random(name)
         make = partial(
@@ -101,20 +113,32 @@ class KvWorkload:
         self.active += 1
         self.stage.start(name, make)
 
-    def _wind_down(self) -> None:
-        """Heals all faults.
+    def _stop_clients(self) -> None:
+        if not self.over:
+            for quota in self.quotas.values():
+                quota.left = 0
 
-        Final reads wait for requests that are still in flight from clients that gave up.
+    def _wind_down(self) -> None:
+        self.stage.heal(self._end_calmly)
+
+    def _end_calmly(self) -> None:
+        """Ends the run, after the final reads if it has any.
+
+        They wait for requests that are still in flight from clients that gave up.
         """
-        self.stage.heal()
-        if self.over or not self.clients.final_reads:
+        pace = self.stage.pace
+        # Only a short run reads at the end through a leader, to see whether there still is one.
+        reads = self.clients.final_reads or (pace and self.clients.asks == "leader")
+        if self.over:
+            self.stage.end(0 if pace else SETTLE)
+        elif reads:
+            self.over = True
+            self.stage.settle(pace.calm_ns if pace else SETTLE, self._read_everywhere)
+        else:
             self.stage.end(SETTLE)
-            return
-        self.over = True
-        self.stage.settle(SETTLE, self._read_everywhere)
 
     def _read_everywhere(self) -> None:
-        readers = final_reads(len(self.stage.nodes), self.simulation.operations, self.clients.mix)
+        readers = final_reads(len(self.stage.nodes), self.clients.mix.keys(self.keys))
         self.quotas |= readers
         for reader in readers:
             self._start(reader, 1)

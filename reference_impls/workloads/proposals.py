@@ -181,8 +181,7 @@ class ProposalWorkload:
         if self.shares[client].left:
             self._start(client, incarnation + 1)
         elif not self.active:
-            self.stage.heal()
-            self.stage.end(SETTLE)
+            self.stage.heal(lambda: self.stage.end(SETTLE))
 
     def _start(self, client: str, incarnation: int) -> None:
         name = client if incarnation == 1 else f"{client}.{incarnation}"

@@ -143,8 +143,8 @@ class TransactionWorkload:
         """Winds the run down after the last client has finished."""
         self.active -= 1
         if not self.active:
-            self.stage.heal()
-            self.stage.settle(REST, lambda: self.stage.end(REST))
+            end = partial(self.stage.end, REST)
+            self.stage.heal(partial(self.stage.settle, REST, end))
 
     def _on_outcome(self, name: str) -> None:
         self.outcomes += 1

@@ -71,10 +71,10 @@ def _load_class(text: str) -> type:
 def _adopt(node: Any, name: str) -> Protocol:
     at = f"{node.__name__}.claims"
     claims = node.claims.replace(",", " ").split() if isinstance(node.claims, str) else node.claims
-    if not claims:
+    protocol: Protocol = node._as_tracekit_protocol(name, tuple(_resolve(c, at) for c in claims))
+    if not protocol.claims:
         want = 'the checks that it must pass, as in claims = "lock.mutual-exclusion"'
         raise TracekitError("TK412", "the protocol claims nothing", at=at, want=want, help=HELP)
-    protocol: Protocol = node._as_tracekit_protocol(name, tuple(_resolve(c, at) for c in claims))
     return protocol
 
 

@@ -69,6 +69,9 @@ class Workers[R]:
     reducers: by type, how to pickle what would otherwise lose something on the way.
     """
 
+    forks_among_threads = False
+    """Set this only if the task needs no lock that another thread may hold."""
+
     def __init__(
         self,
         task: Callable[[int], R],
@@ -130,7 +133,9 @@ class Workers[R]:
         remaining = self._total - done
         workers = min(self._allowed, remaining)
         task_s = self._last_task_s - MAX_WARM_UP_S if done == 1 else self._last_task_s
-        if not done or workers < 2 or task_s * remaining < MIN_WORK_S or not _is_only_thread():
+        if not done or workers < 2 or task_s * remaining < MIN_WORK_S:
+            return
+        if not (self.forks_among_threads or _is_only_thread()):
             return
         self._allowed = 0
         self._unassigned = done

@@ -42,8 +42,7 @@ class Rounds(WithoutClients):
     def _end(self) -> None:
         if not self.over:
             self.over = True
-            self.stage.heal()
-            self.stage.end(GRACE if self.total else 0)
+            self.stage.heal(lambda: self.stage.end(GRACE if self.total else 0))
 
     def _watch(self, before: int) -> None:
         rounds = self.begun.total()

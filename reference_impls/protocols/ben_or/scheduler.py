@@ -59,7 +59,7 @@ class Adversary(Network):
         self._late = isinstance(message, StepMessage) and self._would_help(
             sender, receiver, message
         )
-        return super().arrivals(sender, receiver, now)
+        return super().arrivals(sender, receiver, now, message)
 
     def delay(self, now: int) -> int:
         if now >= self.free_until:

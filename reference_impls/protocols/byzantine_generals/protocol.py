@@ -36,8 +36,7 @@ class Battles(WithoutClients):
     def _wait(self) -> None:
         self.stage.progress(self.fought, self.simulation.operations)
         if self.fought == self.simulation.operations:
-            self.stage.heal()
-            self.stage.end(ROUND)
+            self.stage.heal(lambda: self.stage.end(ROUND))
             return
         self.fought += 1
         self.stage.later((expected(self.simulation) + 2) * ROUND, self._wait)

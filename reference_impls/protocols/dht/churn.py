@@ -79,7 +79,7 @@ class Administrator:
         return []
 
     def _pause(self) -> Effect:
-        return SetTimer("next", self.random.randint(*PAUSE))
+        return SetTimer("order", self.random.randint(*PAUSE))
 
 
 class ChurnWorkload(KvWorkload):
@@ -100,8 +100,7 @@ class ChurnWorkload(KvWorkload):
 
     def _wind_down(self) -> None:
         self.agenda.over = True
-        self.stage.heal()
-        self.stage.end(SETTLE)
+        self.stage.heal(lambda: self.stage.end(SETTLE))
 
 
 def clients_and_churn(simulation: Simulation) -> Workload:

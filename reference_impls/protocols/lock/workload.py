@@ -82,8 +82,7 @@ class LockingWorkload:
         """After the last client has finished, leaves time for its leases to expire."""
         self.active -= 1
         if not self.active:
-            self.stage.heal()
-            self.stage.end(SECOND)
+            self.stage.heal(lambda: self.stage.end(SECOND))
 
     def _acquired(self, name: str) -> None:
         self.acquired += 1

@@ -46,12 +46,11 @@ class ProcessCluster:
         self.simulation = plan.simulation
         self.nodes: Sequence[str] = plan.nodes
         self.at_risk: Sequence[str] = plan.nodes
+        self.pace = plan.schedule.pace
         self.network = NETWORKS[plan.simulation.network](plan.random("network"))
         self.network.fifo = plan.fifo
         self.workload = plan.make_workload()
-        self.nemesis = Nemesis(
-            self, plan.random("faults"), pace=max(1.0, plan.simulation.operations / 1000)
-        )
+        self.nemesis = Nemesis(self, plan.random("faults"), pace=plan.fault_pace)
         self.processes = {
             name: NodeProcess(name, folder, plan.design.domain, self._jobs(name))
             for name in plan.nodes
@@ -265,9 +264,9 @@ class ProcessCluster:
         if self.plan.progress and done <= total:
             self.plan.progress(done, total)
 
-    def heal(self) -> None:
-        """Stops all faults."""
-        self.nemesis.stop()
+    def heal(self, then: Callable[[], None]) -> None:
+        """Stops all faults, once those that were asked for have struck."""
+        self.nemesis.finish(then)
 
     def settle(self, after_ns: int, action: Callable[[], None]) -> None:
         """Calls `action` `after_ns` after every message in flight has arrived."""

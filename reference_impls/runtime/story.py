@@ -1,0 +1,79 @@
+"""Tells the faults of a short run, one sentence for each."""
+
+from collections.abc import Sequence
+
+from reference_impls.runtime.faults import DROP, HOLD
+from reference_impls.runtime.schedule import Scripted
+from reference_impls.runtime.steps import START, TIMER, Anchor, StepKind
+from tracekit.base.words import as_sentence, listed, rough_duration
+
+WORDING = {
+    "loss": "{rate} of the messages were lost{lasting}",
+    "duplication": "{rate} of the messages arrived twice{lasting}",
+    "reordering": "{rate} of the messages were overtaken{lasting}",
+    "partition": "{first} cut off from {rest}{lasting}",
+    "one-way-partition": "{senders} could not reach {rest}{lasting}",
+    "flapping-partition": "{first} cut off from {rest} again and again{lasting}",
+    "crash": "{process} crashed{lasting}",
+    "mid-step-crash": "{process} crashed{lasting}",
+    "disk-loss": "{process} crashed{lasting} and lost its disk",
+    "pause": "{process} paused for {time}",
+    "slow": "{process} took {time} for each step{lasting}",
+    "clock-drift": "the clock of {process} ran at {rate} of the true rate, and was off by {time}",
+    "clock-step": "the clock of {process} jumped by {time}",
+    "send-omission": "{process} failed to send {rate} of its messages{lasting}",
+    "receive-omission": "{process} failed to receive {rate} of its messages{lasting}",
+    DROP: "each {message} from {senders} to {rest} was lost{lasting}",
+    HOLD: "each {message} from {senders} to {rest} came {time} late{lasting}",
+}
+
+
+def tell_faults(struck: Sequence[Scripted]) -> list[str]:
+    """Returns sentences such as "At 212 ms, n2 crashed for 5 ms, just after it sent Vote."."""
+    return [as_sentence(_tell(entry)) for entry in struck]
+
+
+def describe_kind(kind: StepKind) -> str:
+    """Describes a kind of step: ``timer suspect, sends Elect, persists``."""
+    sends = [f"sends {listed(kind.sent)}"] if kind.sent else []
+    persists = ["persists"] if kind.persisted else []
+    return ", ".join([kind.cause, *sends, *persists])
+
+
+def _tell(entry: Scripted) -> str:
+    step = entry.step
+    senders, *others = step.groups or [()]
+    lasting = f" for {rough_duration(entry.for_ns)}" if entry.for_ns else ""
+    what = WORDING[entry.fault].format(
+        process=step.process,
+        senders=listed(senders),
+        first=f"{listed(senders)} {'was' if len(senders) == 1 else 'were'}",
+        rest=listed([name for group in others for name in group]),
+        rate=f"{step.rate or 0:.0%}",
+        time=rough_duration(step.time_ns),
+        message=step.message or "message",
+        lasting=lasting,
+    )
+    when = f"at {rough_duration(entry.at_ns)}" if entry.at_ns else "from the start"
+    if entry.after is None:
+        return f"{when}, {what}"
+
+    is_subject = what.startswith(f"{entry.after.process} ") and len(senders) <= 1
+    who = "it" if is_subject else entry.after.process
+    deed = _describe_deed(entry.after)
+    if step.point:
+        moment = "halfway through the step in which"
+    elif step.groups:
+        moment = "starting as"
+    else:
+        moment = "just after"
+    return f"{when}, {what}, {moment} {who} {deed}"
+
+
+def _describe_deed(anchor: Anchor) -> str:
+    cause, sent, _ = anchor.kind
+    if sent:
+        return f"sent {listed(sent)}"
+    if cause == START:
+        return "started"
+    return f"handled the {cause}" if cause.startswith(TIMER) else f"received {cause}"

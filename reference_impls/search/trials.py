@@ -1,0 +1,159 @@
+"""Runs one short run and judges it: first cheaply, and then in full if anything looks wrong."""
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+from reference_impls.runtime.cluster import Cluster
+from reference_impls.runtime.mistakes import run_guarded
+from reference_impls.runtime.plan import Plan
+from reference_impls.runtime.recording import History, Recording
+from reference_impls.runtime.reference import list_struck, trace_of
+from reference_impls.runtime.schedule import Schedule
+from reference_impls.runtime.watch import CHECK
+from reference_impls.search.coverage import Coverage
+from tracekit.base.statements import Why, code_of
+from tracekit.base.words import family_of
+from tracekit.errors import TracekitError
+from tracekit.protocols import Search, Simulation
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.run import PROGRESS
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+ABOUT_CALLS = ("consistency", "session", "isolation", "own", PROGRESS)
+"""The families of checks that need no messages."""
+LONGER_CALM = 10
+"""A run that seems stuck gets this many times as long to recover, in case its nodes back off."""
+
+# The usual times in seconds, on two cores.
+STEP_S = 9e-6
+ROW_S = 9e-6
+ANALYSIS_S = 2e-3
+CHECK_S = 1e-3
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """A run that has been judged, in a form that repeats it.
+
+    Attributes
+    ----------
+    violated: the first violated check, or an empty string.
+    is_doubtful: whether a check had something to examine, but could not decide.
+    is_clean: whether faults struck, and all the checks that matter held.
+    end_ns: when the run ended.
+    """
+
+    simulation: Simulation
+    schedule: Schedule
+    coverage: Coverage
+    end_ns: int
+    violated: str = ""
+    is_doubtful: bool = False
+    is_clean: bool = False
+
+
+@dataclass(frozen=True)
+class Trials:
+    """Runs variants of one plan for one search."""
+
+    base: Plan
+    request: Search
+
+    def plan(self, outcome: Outcome) -> Plan:
+        """Returns the plan that repeats a run."""
+        return replace(self.base, simulation=outcome.simulation, schedule=outcome.schedule)
+
+    def run(self, plan: Plan, prepare: Callable[[Cluster], object] = lambda _: None) -> Outcome:
+        """Runs a plan, and confirms what it finds. `prepare` may add an adversary."""
+        claims = plan.design.claims
+        is_history = all(family_of(claim) in ABOUT_CALLS for claim in claims)
+        cluster = Cluster(plan, History() if is_history and not self.request.reads_all else None)
+        prepare(cluster)
+        run_guarded(cluster)
+
+        coverage = _cover(cluster)
+        schedule = replace(plan.schedule, script=tuple(list_struck(cluster)))
+        outcome = Outcome(plan.simulation, schedule, coverage, cluster.simulator.now)
+        if cluster.watch.is_violated:
+            return replace(outcome, violated=CHECK)
+
+        trace = trace_of(cluster)
+        results = self._judge(trace, trace.run.claims or (), coverage)
+        coverage.calls = int(trace.is_kind(Kind.INVOKE).sum())
+        coverage.succeeded = int(trace.is_kind(Kind.OK).sum())
+        coverage.held.update({one.check: int(one.verdict is Verdict.HOLDS) for one in results})
+        if any(map(_is_alarming, results)):
+            return self._confirm(outcome, cluster.simulator.steps)
+        is_clean = all(one or one.check == PROGRESS for one in results) or not plan.design.is_own
+        return replace(outcome, is_clean=is_clean and bool(coverage.faults))
+
+    def replay(self, plan: Plan) -> Cluster:
+        """Runs a plan with full recording."""
+        cluster = Cluster(plan, Recording())
+        run_guarded(cluster)
+        return cluster
+
+    def _confirm(self, outcome: Outcome, steps: int) -> Outcome:
+        """Judges a run as `tracekit analyze` will."""
+        cluster = self.replay(self.plan(outcome))
+        if cluster.simulator.steps != steps:
+            raise unrepeatable(self.base)
+        alarms = self._list_alarms(cluster, outcome.coverage)
+        if [one.check for one in alarms] == [PROGRESS]:
+            outcome = _with_longer_calm(outcome)
+            alarms = self._list_alarms(self.replay(self.plan(outcome)), outcome.coverage)
+
+        violated = [one for one in alarms if one.verdict is Verdict.VIOLATED]
+        first = min(violated, key=lambda one: (one.check == PROGRESS, one.position), default=None)
+        return replace(outcome, violated=first.check if first is not None else "", is_doubtful=bool(alarms))
+
+    def _list_alarms(self, cluster: Cluster, coverage: Coverage) -> list[CheckResult]:
+        coverage.work_s += STEP_S * cluster.simulator.steps
+        return list(filter(_is_alarming, self._judge(trace_of(cluster), (), coverage)))
+
+    def _judge(
+        self, trace: Trace, claims: Sequence[str], coverage: Coverage
+    ) -> Sequence[CheckResult]:
+        results = self.request.judge(trace, claims)
+        coverage.work_s += ANALYSIS_S + ROW_S * len(trace) + CHECK_S * len(results)
+        return results
+
+
+def unrepeatable(plan: Plan) -> TracekitError:
+    """Returns the error for a protocol whose runs do not depend on their seed alone."""
+    return TracekitError(
+        "TK413",
+        "the same seed and faults gave two different runs",
+        at=plan.design.name,
+        help="use self.random and self.now, and let the nodes share no global or class variables",
+    )
+
+
+def _cover(cluster: Cluster) -> Coverage:
+    faults = Counter(entry.fault for entry in list_struck(cluster))
+    if cluster.plan.byzantine:
+        faults["byzantine"] = len(cluster.plan.byzantine)
+    return Coverage(
+        runs=1,
+        work_s=STEP_S * cluster.simulator.steps,
+        steps=cluster.simulator.steps,
+        faults=faults,
+        kinds=Counter({kind for _, kind in cluster.anchors.counts}),
+    )
+
+
+def _is_alarming(result: CheckResult) -> bool:
+    """Whether a check is violated, or undecided although it had something to examine."""
+    if result.verdict is Verdict.VIOLATED or result.suspected:
+        return True
+    doubts = [why for why in result.reasons if code_of(why) is not Why.NOTHING_EXAMINED]
+    return bool(doubts) and result.check != PROGRESS
+
+
+def _with_longer_calm(outcome: Outcome) -> Outcome:
+    pace = outcome.schedule.pace
+    assert pace
+    pace = replace(pace, calm_ns=LONGER_CALM * pace.calm_ns)
+    return replace(outcome, schedule=replace(outcome.schedule, pace=pace))
