@@ -99,6 +99,7 @@ nav:
           - reference/checks/isolation.md
           - reference/checks/lock.md
           - reference/checks/monitor.md
+          - reference/checks/own.md
           - reference/checks/partition.md
           - reference/checks/paxos.md
           - reference/checks/pbft.md

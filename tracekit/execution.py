@@ -28,6 +28,7 @@ from tracekit.results import CheckResult, Edge, WitnessEvent
 from tracekit.trace.building.assemble import describe as describe_column
 from tracekit.trace.building.assemble import fits
 from tracekit.trace.origins.excerpt import Mark, mark_of
+from tracekit.trace.provenance.marks import INVARIANT_STEPS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, require_trace, without_record_keys
 from tracekit.vocabulary import describe, find_field
@@ -264,6 +265,7 @@ class Execution:
         given = {
             "model": self.model_name,
             "expression": self.options.never or self.options.inevitable,
+            "own": INVARIANT_STEPS in trace.run.other,
         }
         return frozenset([*topics, *filter(given.get, given)])
 

@@ -13,7 +13,7 @@ from typing import Any
 from tracekit.base.ci_commands import defuse
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.base.statements import Link, code_of, facts_of
-from tracekit.base.words import Style, clean, plain, wrapped
+from tracekit.base.words import Style, clean, plain, shorten_apart, wrapped
 lazy from tracekit.english.headers import shorter_forms
 
 
@@ -125,6 +125,8 @@ SERVES = "serves the read"
 BROKEN = "<- rule broken here"
 PARTS_OF_SUM = "parts of the sum"
 """A violation with this fact blames no event. Its events are some of that many parts."""
+ATTRIBUTES = "attributes by node"
+"""The fact that gives the value of each attribute of a simulated protocol at each node."""
 
 
 @public_value
@@ -437,6 +439,8 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
         lines += ["", *_format_parts(violation.steps, violation.facts[PARTS_OF_SUM], width, style)]
     elif violation.events:
         lines += ["", *_format_steps(violation.story, violation.culprit, width, style)]
+    if violation.facts.get(ATTRIBUTES):
+        lines += ["", *_format_attributes(violation.facts[ATTRIBUTES], width)]
     if violation.guess:
         lines += ["", *wrapped(clean(violation.guess), width)]
     if violation.other_lines:
@@ -450,6 +454,31 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
     )
     lines += ["", *wrapped(clean(violation.unless), width)] if violation.unless else []
     return lines
+
+
+def _format_attributes(attributes: Mapping[str, Mapping[str, str]], width: int) -> list[str]:
+    """Returns a table with a column per node. Values that do not fit follow it, one per line."""
+    nodes = list(dict.fromkeys(node for values in attributes.values() for node in values))
+    margin = max(map(len, attributes)) + 4
+    room = (width - margin) // len(nodes) - 2
+    table = [["", *nodes]]
+    below = []
+    for name, values in attributes.items():
+        cells = [clean(values.get(node, "-")) for node in nodes]
+        if max(map(len, (*cells, *nodes))) <= room:
+            table.append([name, *cells])
+            continue
+        distinct = list(dict.fromkeys(cells))
+        owners = nodes if distinct[1:] else ["all"]
+        indent = max(map(len, owners)) + 2
+        texts = shorten_apart(cells, max(width - margin - indent, 20))
+        for label, owner, text in zip([name, *[""] * len(nodes)], owners, texts, strict=False):
+            below.append(f"  {clean(label):{margin - 2}}{clean(owner):{indent}}{text}")
+
+    widths = [margin - 4, *(max(map(len, column)) for column in zip(*table, strict=True))]
+    del widths[1]
+    rows = ["  " + "  ".join(map(str.ljust, map(clean, row), widths)).rstrip() for row in table]
+    return ["The nodes at that step:", *(rows if table[1:] else ()), *below]
 
 
 def _format_other_lines(

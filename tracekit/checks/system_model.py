@@ -25,6 +25,7 @@ BYZANTINE = ("fault.byzantine",)
 LINKS = (
     "fault.loss",
     "fault.drop",
+    "fault.drop-messages",
     "fault.disconnect",
     "fault.partition",
     "fault.one-way-partition",
@@ -104,7 +105,7 @@ def system_model(f: Faults) -> Finding:
         "most_down": f.most_down,
         "links": links,
         "pauses": int(f.named("fault.pause").sum()),
-        "delays": int(f.named("fault.delay").sum()),
+        "delays": int(f.named("fault.delay", "fault.hold-messages").sum()),
     }
     return Finding(processes, facts=facts, remark=_remark(facts), remarkable=False)
 

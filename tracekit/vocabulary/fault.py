@@ -6,6 +6,7 @@ Their events have the kind `fault` and the process `nemesis`.
 from collections.abc import Mapping
 from typing import Any
 
+from tracekit.base.words import duration
 from tracekit.trace.schema import NEMESIS, Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.verbs import Verb
@@ -14,8 +15,10 @@ FIELDS = (
     Field(
         "fault.groups",
         Type.TEXTS,
-        "The sides of a partition. Each is a space-separated list of process names.",
+        "The sides of a partition, or senders and receivers. "
+        "Each is a space-separated list of process names.",
     ),
+    Field("fault.message", Type.TEXT, "Only messages with this name are dropped or held."),
     Field("fault.process", Type.TEXT, "The process that the fault is about."),
     Field(
         "fault.rate",
@@ -47,6 +50,10 @@ EVENTS = {
     "fault.disconnect-end": "The disconnected process can communicate again.",
     "fault.loss": "Messages may be lost from now on.",
     "fault.drop": "A message is lost. The column `message` identifies it.",
+    "fault.drop-messages": "Messages from the first group to the second are lost from now on.",
+    "fault.drop-messages-end": "The fault with the same fields is over.",
+    "fault.hold-messages": "Messages from the first group to the second are delayed from now on.",
+    "fault.hold-messages-end": "The fault with the same fields is over.",
     "fault.duplication": "Messages may arrive twice from now on.",
     "fault.reordering": "Messages may overtake each other from now on.",
     "fault.clock-drift": "A process's clock runs at a different rate and with an offset.",
@@ -75,6 +82,10 @@ VERBS = {
     "fault.kill-end": "restart",
     "fault.pause-end": "resume",
     "fault.disconnect-end": "reconnect",
+    "fault.drop-messages": "drop",
+    "fault.drop-messages-end": "stop dropping",
+    "fault.hold-messages": "hold",
+    "fault.hold-messages-end": "stop holding",
 }
 
 
@@ -83,9 +94,21 @@ def _done_to_process(name: str) -> Verb:
     return Verb(constants, {"process": "fault.process"}, ("process",))
 
 
+def describe_messages(fields: Mapping[str, Any]) -> str:
+    """Says which messages are dropped or held: ``Prepare from n1 to n2 n3 for 50 ms``."""
+    words = str(fields.get("fault.message") or "messages")
+    if groups := fields.get("fault.groups"):
+        words += " from " + " to ".join(map(str, groups))
+    if delay := fields.get("fault.delay_ns"):
+        words += f" for {duration(delay)}"
+    return words
+
+
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``partition: n1 n2 | n3``, ``slow n2``."""
     words = VERBS.get(name) or name.removeprefix("fault.").replace("-", " ")
+    if name in VERBS and "-messages" in name:
+        return f"{words} {describe_messages(fields)}"
     groups = [str(group) for group in fields.get("fault.groups") or ()]
     if name == "fault.one-way-partition" and len(groups) == 2:
         words = f"one-way partition from {groups[0]} to {groups[1]}"

@@ -236,6 +236,9 @@ def _clause(episode: Episode) -> str:
     if episode.is_one_way:
         senders, receivers = (listed(group.split()) for group in episode.groups)
         return f"the network was cut from {senders} to {receivers}"
+    if episode.messages:
+        verb = "dropping" if episode.state == "drop-messages" else "holding"
+        return f"the network was {verb} {episode.messages}"
     if "partition" in episode.state:
         return "the network was partitioned" + (
             f" ({' | '.join(episode.groups)})" if episode.groups else ""

@@ -6,8 +6,11 @@ from dataclasses import replace
 from tracekit.base.immutable import immutable_value
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+lazy from tracekit.vocabulary.fault import describe_messages
 
 FAULTS = (Kind.FAULT, Kind.CRASH, Kind.RESTART)
+MESSAGE_FAULTS = ("drop-messages", "hold-messages")
+"""The states that affect chosen messages. Several may last at once, and each has its own end."""
 
 
 @immutable_value
@@ -22,6 +25,8 @@ class Episode:
     groups: the sides of a partition, each with its names separated by spaces.
     start, end: rows. They are equal for an instantaneous fault, and `end` is None for one that
         never ended.
+    messages: what one of the `MESSAGE_FAULTS` affects: ``Prepare from n1 to n2``. Such a fault has
+        no `groups`, because it does not split the network.
     """
 
     name: str
@@ -30,6 +35,7 @@ class Episode:
     groups: tuple[str, ...]
     start: int
     end: int | None
+    messages: str = ""
 
     @property
     def is_one_way(self) -> bool:
@@ -57,6 +63,7 @@ def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
     ended = {state for begins, state in map(_parse_name, set(named.values())) if begins is False}
     paired: list[Episode] = []
     pending: dict[tuple[str, str], int] = {}
+    overlapping: dict[tuple[str, str], list[int]] = {}
     for row in rows:
         if row in named:
             name = named[row]
@@ -68,6 +75,16 @@ def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
             process = trace.processes[trace.process[row]]
             begins = name == "crash"
             state = "crash"
+        if state in MESSAGE_FAULTS:
+            messages = describe_messages(trace.fields(row))
+            alike = overlapping.setdefault((state, messages), [])
+            if begins is not False:
+                alike.append(len(paired))
+                paired.append(Episode(name, state, "", (), row, None, messages))
+            elif alike:
+                oldest = alike.pop(0)
+                paired[oldest] = replace(paired[oldest], end=row)
+            continue
         earlier = pending.pop((process, state), None)
         if earlier is not None:
             paired[earlier] = replace(paired[earlier], end=row)

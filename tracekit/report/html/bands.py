@@ -124,6 +124,8 @@ def faults(execution: Execution, number: Rows) -> dict[str, Any]:
             what += ": from " + " to ".join(episode.groups)
         elif episode.groups:
             what += ": " + " | ".join(episode.groups)
+        elif episode.messages:
+            what += f": {episode.messages}"
         spans.append(
             {
                 "what": plain(what),

@@ -82,7 +82,7 @@ def _locate_faults(execution: Execution, axis: _Axis) -> Iterator[dict[str, Any]
             yield {
                 "state": "one-way partition" if episode.is_one_way else episode.state,
                 "process": episode.process,
-                "groups": episode.groups,
+                "groups": [episode.messages] if episode.messages else episode.groups,
                 "start": start,
                 "end": end,
                 "from": execution.trace.event(episode.start),

@@ -272,7 +272,8 @@ class _History:
             end = len(shown) if fault.end is None else int(shown.searchsorted(position[fault.end]))
             if fault.start != fault.end and end > 0 and start < len(shown):
                 state = "down" if fault.state == "crash" else fault.state
-                text = f"{state}: {' | '.join(fault.groups) or fault.process}".removesuffix(": ")
+                subject = " | ".join(fault.groups) or fault.process or fault.messages
+                text = f"{state}: {subject}".removesuffix(": ")
                 event = self.run.trace.event(fault.start)
                 yield {"start": between[start], "end": between[end], "text": text, "event": event}
 

@@ -201,7 +201,7 @@ def _are_disturbed(execution: Execution, start: Int64, margin: int) -> Bool:
         has_begun = start >= time.array[episode.start]
         if episode.end is not None:
             is_disturbed |= has_begun & (start - margin <= time.array[episode.end])
-        elif episode.state == "partition":
+        elif episode.state == "partition" or episode.messages:
             is_disturbed |= has_begun
     return is_disturbed
 
