@@ -461,23 +461,21 @@ def _format_attributes(attributes: Mapping[str, Mapping[str, str]], width: int) 
     nodes = list(dict.fromkeys(node for values in attributes.values() for node in values))
     margin = max(map(len, attributes)) + 4
     room = (width - margin) // len(nodes) - 2
-    table = [["", *nodes]]
+    table = [["".ljust(margin - 2), *map(clean, nodes)]]
     below = []
     for name, values in attributes.items():
         cells = [clean(values.get(node, "-")) for node in nodes]
         if max(map(len, (*cells, *nodes))) <= room:
-            table.append([name, *cells])
+            table.append([f"  {clean(name)}", *cells])
             continue
-        distinct = list(dict.fromkeys(cells))
-        owners = nodes if distinct[1:] else ["all"]
+        owners = nodes if len(set(cells)) > 1 else ["all"]
         indent = max(map(len, owners)) + 2
         texts = shorten_apart(cells, max(width - margin - indent, 20))
         for label, owner, text in zip([name, *[""] * len(nodes)], owners, texts, strict=False):
             below.append(f"  {clean(label):{margin - 2}}{clean(owner):{indent}}{text}")
 
-    widths = [margin - 4, *(max(map(len, column)) for column in zip(*table, strict=True))]
-    del widths[1]
-    rows = ["  " + "  ".join(map(str.ljust, map(clean, row), widths)).rstrip() for row in table]
+    widths = [max(map(len, column)) for column in zip(*table, strict=True)]
+    rows = ["  ".join(map(str.ljust, row, widths, strict=True)).rstrip() for row in table]
     return ["The nodes at that step:", *(rows if table[1:] else ()), *below]
 
 

@@ -534,6 +534,9 @@ class Timeline:
                 "fault.heal after it)"
             )
             return Statement(Why.NOT_SETTLED, sentence)
+        for name in ("fault.drop-messages", "fault.hold-messages"):
+            if self.named(name).sum() > self.named(f"{name}-end").sum():
+                return Statement(Why.NOT_SETTLED, f"a {name} has no {name}-end")
         return None
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:

@@ -41,8 +41,8 @@ from tracekit.vocabulary.history import MICRO_OPERATIONS
 
 CHOICES = frozenset({
     "commit.vote", "commit.decision", "commit.message_vote", "commit.message_decision", "commit.message_state",
-    "dht.status", "generals.order", "lock.mode", "lock.status", "own.anomaly", "raft.role", "raft.effective", "recorder.context",
-    "span.kind", "span.status", "watch.type", "zab.role",
+    "dht.status", "generals.order", "lock.mode", "lock.status", "own.anomaly", "raft.role", "raft.effective",
+    "recorder.context", "span.kind", "span.status", "watch.type", "zab.role",
 })  # fmt: skip
 """Fields with a few values that their description lists. Those values stay, and any other is
 replaced."""

@@ -12,7 +12,7 @@ from tracekit.base.statements import Assumed, Why, has_code
 from tracekit.checks.consistency.tally import is_tally
 from tracekit.errors import TracekitError
 from tracekit.execution import STEPS_PER_SECOND, Budget, Execution, Options, counting_budgets
-from tracekit.results import CheckResult, Violation
+from tracekit.results import ATTRIBUTES, CheckResult, Violation
 from tracekit.trace.origins.excerpt import Mark
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
@@ -116,7 +116,12 @@ def _wording(violation: Violation) -> tuple[object, ...]:
         # renumbers them all.
         members = [event.event for event in violation.events[-violation.facts["length"] :]]
         return violation.anomaly, re.sub(r"\bT\d+", "T", violation.summary), members
-    return violation.anomaly, violation.summary, _witness(violation)
+    return (
+        violation.anomaly,
+        violation.summary,
+        _witness(violation),
+        violation.facts.get(ATTRIBUTES),
+    )
 
 
 def _witness(violation: Violation) -> list[tuple[str, str]]:
