@@ -15,6 +15,7 @@ from tracekit.execution import Execution, Options
 from tracekit.results import ATTRIBUTES, CheckResult, Violation
 from tracekit.trace.provenance.marks import INVARIANT_STEPS
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
 from tracekit.vocabulary.own import FAILURES
 
 
@@ -50,15 +51,15 @@ def _describe(execution: Execution, row: int) -> Violation:
     summary = f"{trace.processes[trace.process[row]]} {FAILURES[anomaly]} when it {step}"
     if where := fields.get("own.where"):
         summary += f" ({where})"
-    if detail := fields.get("own.detail"):
-        summary += f": {detail}"
-    else:
-        summary += "."
+    detail = fields.get("own.detail")
+    lead = ". It requires" if anomaly == "broken-invariant" else ""
+    summary += f"{lead}: {detail}" if detail else "."
 
     events = [(at, execution.text(at)) for at in (*_find_message(execution, row, step), row)]
-    attributes = _read_attributes(execution)
+    nodes = _find_nodes(trace)
+    attributes = _read_attributes(trace, nodes)
     facts = {"step": step, "detail": detail, "where": where, ATTRIBUTES: attributes}
-    picture = _draw(attributes, trace.event(row)) if attributes else None
+    picture = _draw(attributes, nodes) if attributes else None
     return witness.violation(execution, anomaly, summary, events, facts=facts, moment=picture)
 
 
@@ -72,25 +73,37 @@ def _find_message(execution: Execution, row: int, step: str) -> list[int]:
     return [*execution.happens_before.senders(receives[-1]).tolist(), receives[-1]]
 
 
-def _read_attributes(execution: Execution) -> dict[str, dict[str, str]]:
+def _find_nodes(trace: Trace) -> dict[str, str]:
+    """Returns the event that has each node's attributes, by the node's heading: ``n3 (down)``."""
+    nodes = {}
+    for row in np.flatnonzero(trace.named("own.attributes")).tolist():
+        fields = trace.fields(row)
+        status = " (down)" if fields.get("own.down") else ""
+        nodes[f"{fields.get('own.node', '?')}{status}"] = trace.event(row)
+    return nodes
+
+
+def _read_attributes(trace: Trace, nodes: Mapping[str, str]) -> dict[str, dict[str, str]]:
     """Returns the value of each attribute at each node that has it."""
     attributes: dict[str, dict[str, str]] = {}
-    for row in np.flatnonzero(execution.trace.named("own.attributes")).tolist():
-        fields = execution.trace.fields(row)
-        node = f"{fields.get('own.node', '?')}{' (down)' if fields.get('own.down') else ''}"
-        values = fields.get("own.values")
-        for entry in values if isinstance(values, list) else ():
+    lists = trace.lists("own.values")
+    for node, event in nodes.items():
+        for entry in (lists and lists.at(trace.row(event))) or ():
             name, _, value = str(entry).partition("=")
             attributes.setdefault(name, {})[node] = value
     return attributes
 
 
-def _draw(attributes: Mapping[str, Mapping[str, str]], event: str) -> dict[str, Any]:
+def _draw(attributes: Mapping[str, Mapping[str, str]], nodes: Mapping[str, str]) -> dict[str, Any]:
     """Returns a table with a column per node. A `PictureTable` would keep only 12 attributes."""
-    rows = {}
+    rows: dict[str, dict[str, Any]] = {name: {} for name in attributes}
     for name, values in attributes.items():
-        texts = shorten_apart(list(values.values()), MAX_TEXT)
-        cells = ({"text": text, "event": event, "wrong": False} for text in texts)
-        rows[name] = dict(zip(values, cells, strict=True))
-    nodes = list(dict.fromkeys(node for values in attributes.values() for node in values))
-    return {"picture": "table", "title": "The nodes at that step", "columns": nodes, "rows": rows}
+        distinct = list(dict.fromkeys(values.values()))
+        texts = shorten_apart(distinct, MAX_TEXT)
+        for node, value in values.items():
+            number = distinct.index(value)
+            text = texts[number].replace(" / ", " /\N{NO-BREAK SPACE}")  # That would split a cell.
+            hue = number if len(distinct) > 1 else None
+            rows[name][node] = {"text": text, "event": nodes[node], "wrong": False, "hue": hue}
+    title = "The nodes at that step"
+    return {"picture": "table", "title": title, "columns": list(nodes), "rows": rows}

@@ -344,6 +344,8 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
             both_have_side = (side[sender] >= 0) & (side[receiver] >= 0)
             apart = both_have_side & (side[sender] != side[receiver])
             explained[during] |= apart | (not episode.groups)
+        elif episode.messages:
+            explained[during] = True  # Giving too few hints is better than giving a wrong one.
         elif episode.state == "disconnect":
             victim = trace.process_code(episode.process)
             explained[during] |= (sender == victim) | (receiver == victim)

@@ -97,6 +97,8 @@ def faults(result: RunResult) -> str:
     for fact, noun in (("pauses", "pause"), ("delays", "delay")):
         if number := model.facts.get(fact):
             phrases.append(count(number, noun))
+    if "drop-messages" in model.facts.get("links", ()):
+        phrases.append("chosen messages dropped")
     for way, names in model.facts.get("failed", {}).items():
         if names and way == "Byzantine":
             phrases.append(count(len(names), "Byzantine process"))

@@ -80,7 +80,7 @@ def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
             alike = overlapping.setdefault((state, messages), [])
             if begins is not False:
                 alike.append(len(paired))
-                paired.append(Episode(name, state, "", (), row, None, messages))
+                paired.append(Episode(name, state, "", (), row, None, messages=messages))
             elif alike:
                 oldest = alike.pop(0)
                 paired[oldest] = replace(paired[oldest], end=row)

@@ -83,6 +83,9 @@ SPLITTERS = (
         columns("generals.*"),
         needs_all_sends=True,
     ),
+    Splitter(
+        "in one part, using only messages and attributes", ("own.*",), columns=columns("own.*")
+    ),
     Splitter("in one part, without logical clocks", ("request.*", "theory.cap", "timing.failover")),
     Splitter(
         "in one part, using only the elections",
