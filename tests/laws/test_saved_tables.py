@@ -188,6 +188,10 @@ def test_members_between_commas_are_not_a_number():
         ("write", [7, 1250], "1,350", 1),
         ("append", ["x", "y"], "[x y]", 0),
         ("append", ["x", "y"], "[y x]", 1),
+        ("append", ["x z", "y"], "[x z y]", 3),
+        ("append", ["x,z", "y"], "[x,z y]", 3),
+        ("append", ["x z", "y"], "[x z, y]", 0),
+        ("append", ["x z", "y"], "[y, x z]", 1),
         ("append", ["[x", "y]"], "[xy]", 0),
     ],
 )
@@ -196,6 +200,14 @@ def test_a_printed_result_may_be_in_another_file(container, f, arguments, result
     files = [container(updates, "a"), container([{"f": "read", "v": result, "t": 5}], "b")]
     lines = ["* => value={v} time_s={t} took=0", "f=read => read", f"f={f} => call f={f}; ok"]
     assert tracekit.analyze(files, lines=lines, skew=0).exit_code == code
+
+
+@pytest.mark.parametrize(("model", "update"), [("counter:initial=1", ""), ("counter", "incr,,2\n")])
+def test_a_start_value_or_a_bare_increment_beside_decimals_accuses_nobody(model, update):
+    save({"a.csv": f"op,v,t\nadd,1.125,1\n{update}get,2.125,3\n"})
+    lines = ["* => process=a value={v} time_s={t} took=0", "op=add => add", "op=get => read"]
+    lines += ["op=incr => call f=incr; ok"] if update else []
+    assert tracekit.analyze("a.csv", lines=lines, model=model).exit_code == 3
 
 
 def test_a_history_that_is_exported_from_several_clocks_accuses_nobody():

@@ -33,7 +33,7 @@ def settle_values(trace: Trace, model: str | Model | None) -> Trace:
     if "value" in trace and any(
         _may_be_printed(trace.get(name)) for name in ("value", VALUE_SPELLING)
     ):
-        trace = settle_printed(trace)
+        trace = settle_printed(trace, has_start="initial=" in str(model))
     steps = trace.columns.get("txn")
     members = steps.items if isinstance(steps, ListColumn) and isinstance(steps.items, dict) else {}
     if VALUE_SPELLING not in trace and not any(
