@@ -11,9 +11,10 @@ from tracekit.analysis.progress.faults import Faults
 from tracekit.execution import Execution
 
 HEALTHY = "n2 send Ok message=1 peer=n1\nn1 receive Ok message=1 peer=n2\n"
+STEP = '"handled Ok from n2"'.replace(" ", "\\u0020")  # A space would end the field.
 LOG = "0," * 90
 BROKEN = f"""{HEALTHY}\
-n1 own.violation own.anomaly=broken-invariant own.step="handled\\u0020Ok\\u0020from\\u0020n2" own.detail=Agree. own.where=vr.py:8
+n1 own.violation own.anomaly=broken-invariant own.step={STEP} own.detail=Agree. own.where=vr.py:8
 n1 own.attributes own.node=n1 own.values=["view=1","log={LOG}7","note=\\u001b=x"]
 n1 own.attributes own.node=n2 own.values=["view=2","log={LOG}8"] own.down=true
 """
