@@ -330,7 +330,8 @@ class Execution:
     def text(self, row: int | str) -> str:
         """A short description of an event."""
         row = self.trace.row(row)
-        return describe(self.trace.fields(int(row)), Kind(self.trace.kind[row]).label)
+        fields = without_record_keys(self.trace).fields(int(row))
+        return describe(fields, Kind(self.trace.kind[row]).label)
 
     def edge(self, start: int | str, end: int | str, reason: str | None = None) -> Edge:
         """A witness edge between two events.

@@ -18,7 +18,7 @@ from tracekit.history.models.values import decoded, frozen
 from tracekit.history.operations import Outcome
 from tracekit.trace.columns import ListColumn, texts_of
 from tracekit.trace.schema import KINDS, Kind
-from tracekit.trace.trace import DIGITS, RECORD_KEY, Trace
+from tracekit.trace.trace import DIGITS, RECORD_KEY, Trace, parse_own_value
 from tracekit.trace.values.long_integers import exact_values
 
 LITERAL = re.compile(r"-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null|[\[{].*")
@@ -197,6 +197,8 @@ class EventTable:
         if any(isinstance(value, str) for value in values):  # "7" and 7 would be two ids.
             return _either(values, texts)
         parsed = [decoded(text) if text and LITERAL.fullmatch(text) else text for text in texts]
+        if self.trace.run.marks.is_own_protocol:
+            parsed = [parse_own_value(one) if isinstance(one, str) else one for one in parsed]
         return _either(values, parsed)
 
     def _full_name(self, field: str) -> str:

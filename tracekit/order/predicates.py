@@ -34,7 +34,7 @@ from tracekit.order.global_states.totals import Extreme, extreme, possible
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.physical_clocks.synchronised import synchronise
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import DIGITS
+from tracekit.trace.trace import DIGITS, RECORD_KEY, parse_own_value, state_columns
 from tracekit.trace.values.long_integers import exact_values
 
 Window = tuple[Cut, Cut]
@@ -93,6 +93,10 @@ class Detection:
             return {}
         trace = self.cut.order.trace
         order = self.cut.order
+        columns = state_columns(trace)
+        replaced = {
+            name.removeprefix(RECORD_KEY) for name in columns if name.startswith(RECORD_KEY)
+        }
         out = {}
         for p, (process, count) in enumerate(
             zip(trace.processes, self.cut.counts.tolist(), strict=True)
@@ -101,12 +105,15 @@ class Detection:
             turns = rows[(trace.kind[rows] == Kind.CRASH) | (trace.kind[rows] == Kind.RESTART)]
             up = not len(turns) or bool(trace.kind[turns[-1]] == Kind.RESTART)
             state: dict[str, Any] = {"event": trace.event(int(rows[-1])) if count else None, UP: up}
-            for name, column in trace.columns.items():
+            for stored, column in columns.items():
+                name = stored.removeprefix(RECORD_KEY)
                 some = np.flatnonzero(column.filled[rows])
                 is_state = name in also or ("." in name and not name.endswith(DIGITS))
-                if not is_state or not len(some):
+                if not is_state or not len(some) or stored in replaced:
                     continue
-                if name + DIGITS in trace:
+                if name != stored:
+                    state[name] = parse_own_value(str(column.at(int(rows[some[-1]]))))
+                elif name + DIGITS in trace:
                     (state[name],) = exact_values(trace, name, rows[some[-1:]])
                 else:
                     state[name] = column.at(int(rows[some[-1]]))

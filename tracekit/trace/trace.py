@@ -14,6 +14,7 @@ from collections.abc import (
     Sequence,
     Set,
 )
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from fnmatch import fnmatchcase
@@ -794,6 +795,27 @@ def without_record_keys(trace: Trace) -> Trace:
         return trace
     kept = {name: one for name, one in trace.columns.items() if not name.startswith(RECORD_KEY)}
     return trace if len(kept) == len(trace.columns) else replace(trace, columns=kept)
+
+
+def state_columns(trace: Trace) -> dict[str, AnyColumn]:
+    """Returns the columns without the fields of a user's messages, which are no node's state."""
+    columns = dict(trace.columns)
+    for name, column in trace.columns.items():
+        if name.startswith(RECORD_KEY) and isinstance(column, Column) and column.texts is not None:
+            is_state = column.filled & ~trace.is_kind(Kind.SEND, Kind.RECEIVE)
+            columns[name] = Column(np.where(is_state, column.array, -1), is_state, column.texts)
+            if not is_state.any():
+                del columns[name]
+    return columns
+
+
+def parse_own_value(text: str) -> str | float:
+    """Returns the number or Boolean that Python prints as `text`, or else the string itself."""
+    for number_type in (int, float):
+        with suppress(ValueError):
+            if str(number_type(text)) == text:  # "007" and "12e4" may be ids.
+                return number_type(text)
+    return {"True": True, "False": False}.get(text, text)
 
 
 def having(trace: Trace, *names: str) -> NDArray[np.bool_]:

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
+from tracekit.base.words import shorten
 from tracekit.trace.schema import FIELD, Field
 from tracekit.trace.trace import RECORD_KEY
 from tracekit.vocabulary.domain import Vocabulary
@@ -94,7 +95,17 @@ def summarize(fields: Mapping[str, Any], kind: str) -> str:
         return _exchange(fields, kind)
     if name is None:
         return _by_fields(fields) if kind == "internal" else kind
-    return f"{kind} {name}" if kind != "internal" else str(name)
+    return f"{kind} {name}" if kind != "internal" else f"{name}{_list_own_fields(fields)}"
+
+
+def _list_own_fields(fields: Mapping[str, Any]) -> str:
+    """Returns the fields of a user's event or message as ``(view=3, op=7)``, or an empty string."""
+    contents = [
+        f"{field.removeprefix(RECORD_KEY)}={shorten(str(value))}"
+        for field, value in fields.items()
+        if field.startswith(RECORD_KEY) and value is not None
+    ]
+    return f"({', '.join(contents)})" if contents else ""
 
 
 def _describe_in(vocabulary: Vocabulary, name: str, fields: Mapping[str, Any]) -> str:
@@ -120,13 +131,8 @@ def _exchange(fields: Mapping[str, Any], kind: str) -> str:
     verb, way = ("sends", "to") if kind == "send" else ("receives", "from")
     name, peer, message = (fields.get(field) for field in ("name", "peer", "message"))
     number = "" if message is None else f"message {message}"
-    contents = [
-        f"{field.removeprefix(RECORD_KEY)}={value}"
-        for field, value in fields.items()
-        if field.startswith(RECORD_KEY) and value is not None
-    ]
-    if name and contents:
-        name = f"{name}({', '.join(contents)})"
+    if name:
+        name = f"{name}{_list_own_fields(fields)}"
     text = f"{verb} {name or number or 'a message'}" + ("" if peer is None else f" {way} {peer}")
     return f"{text}, {number}" if name and number else text
 

@@ -3,7 +3,9 @@
 from collections.abc import Sequence
 
 import numpy as np
+import pyarrow as pa
 
+from tracekit.base.arrow_functions import call_function, cast
 from tracekit.base.statements import Statement, Why
 from tracekit.errors import nearest
 from tracekit.order.global_states.conditions import (
@@ -34,9 +36,9 @@ from tracekit.order.global_states.expressions import (
 )
 from tracekit.order.global_states.in_flight import flights
 from tracekit.order.happens_before import HappensBefore
-from tracekit.trace.columns import Column
+from tracekit.trace.columns import Column, from_scalars, texts_of
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.trace import DIGITS
+from tracekit.trace.trace import DIGITS, RECORD_KEY, Trace, parse_own_value, state_columns
 from tracekit.trace.values.long_integers import as_spelled, exact_values
 
 NEGATED = {"==": "!=", "!=": "==", "<": ">=", "<=": ">", ">": "<=", ">=": "<"}
@@ -53,6 +55,7 @@ class Binder:
         self.trace = order.trace
         self.text = text
         self.unseen: dict[str, None] = {}  # Remarks about string literals that no event has.
+        self.own_columns: dict[tuple[str, bool], Column | None] = {}
 
     def condition(self, expression: Expression) -> Condition:
         """The expression as a condition on global states, with negations pushed inward."""
@@ -151,7 +154,7 @@ class Binder:
 
         amount = np.ones(len(known.sends), np.int64)
         if term.field is not None:
-            column = self._numeric(FieldOf(term.field, None, term.at))
+            column = self._numeric(FieldOf(term.field, None, term.at), is_state=False)
             amount = np.where(column.filled, column.array, 0).astype(np.int64)[known.sends]
         sends = known.sends[chosen]
         receives = known.receives[chosen]
@@ -171,9 +174,9 @@ class Binder:
             for p in range(len(self.trace.processes))
         }, reason
 
-    def _numeric(self, field: FieldOf) -> Column:
+    def _numeric(self, field: FieldOf, is_state: bool = True) -> Column:
         """A column of integers. Floats are accepted if their values are integral."""
-        column = self.column(field)
+        column = self.column(field, is_state)
         if _kind(column) != "number":
             raise_error(
                 self.text,
@@ -182,7 +185,7 @@ class Binder:
                 want="a number",
             )
         if column.array.dtype != np.int64:
-            used = column.array[column.filled]
+            used = np.nan if column.dtype == object else column.array[column.filled]
             is_exact_integer = np.isfinite(used) & (np.floor(used) == used) & (np.abs(used) < 2**53)
             if not is_exact_integer.all():
                 raise_error(
@@ -220,14 +223,22 @@ class Binder:
             )
         return code
 
-    def column(self, field: FieldOf) -> Column:
-        """The recorded values of a field."""
+    def column(self, field: FieldOf, is_state: bool = True) -> Column:
+        """The recorded values of a field. With `is_state`, a user's messages do not count."""
         if field.name == UP:
             kind = self.trace.kind
             return Column(kind == Kind.RESTART, (kind == Kind.CRASH) | (kind == Kind.RESTART))
-        column = self.trace.get(field.name)
+        key = (field.name, is_state)
+        if key not in self.own_columns:
+            self.own_columns[key] = own_column(self.trace, *key)
+        column = self.own_columns[key] or self.trace.get(field.name)
+        if column is None and RECORD_KEY + field.name in self.trace:
+            summary = f"only messages have the field {field.name}, so it is no node's state"
+            raise_error(self.text, field.at, summary, help="record it with self.record")
         if column is None:
-            names = [name for name in self.trace.columns if self.trace.get(name) is not None]
+            names = [
+                key.removeprefix(RECORD_KEY) for key in self.trace.columns if self.trace.get(key)
+            ]
             near = nearest(field.name, names)
             some = ", ".join(sorted(names)[:8])
             if "." in field.name:
@@ -279,7 +290,12 @@ class Binder:
             return ~states.known if operator == "==" else states.known
 
         kind = _kind(column)
-        if kind == "bool":
+        if isinstance(value, str) and kind != "text" and RECORD_KEY + field.name in self.trace:
+            value = parse_own_value(value)  # The string "7" is stored like the number.
+        if column.dtype == object:
+            fits = is_equality or not isinstance(value, str | bool)
+            expected = "== or !=, or a number"
+        elif kind == "bool":
             fits = is_equality and isinstance(value, bool)
             expected = "== or != with True or False"
         elif kind == "text":
@@ -292,7 +308,9 @@ class Binder:
             summary = f"{field.name} is {_WORDS[kind]} and cannot be compared like this"
             raise_error(self.text, literal.at, summary, want=expected)
 
-        if isinstance(value, str):
+        if column.dtype == object:
+            value = _as_comparable(value)
+        elif isinstance(value, str):
             code = column.code(value)
             if code < 0:
                 self.unseen[f'{field.name} is never "{value}" in this run'] = None
@@ -328,6 +346,43 @@ class Binder:
         if self._has_digits(comparison.left) != self._has_digits(comparison.right):
             return _as_exact(left), _as_exact(right)
         return left, right
+
+
+class _Word(str):
+    """A string or Boolean in a field that also has numbers. It is neither less nor greater."""
+
+    def __lt__(self, other: object) -> bool:
+        return False
+
+    __le__ = __gt__ = __ge__ = __lt__
+
+
+def _as_comparable(value: str | float) -> str | float:
+    return _Word(value) if isinstance(value, str | bool) else value
+
+
+def own_column(trace: Trace, name: str, is_state: bool) -> Column | None:
+    """Returns a field that a user's node recorded, with the types of its values restored.
+
+    tracekit may have a column of the same name, such as ``key``. That one comes first in an event,
+    but a node's state is what the node recorded.
+    """
+    column = (state_columns(trace) if is_state else trace.columns).get(RECORD_KEY + name)
+    if not isinstance(column, Column) or column.texts is None:
+        return None
+    if not is_state and (standard := trace.get(name)):
+        texts = [cast(one.to_arrow(), pa.string()) for one in (standard, column)]
+        column = from_scalars(call_function("coalesce", texts))
+
+    column = column.compacted()
+    values = list(map(parse_own_value, texts_of(column)))
+    types = set(map(type, values))
+    if types <= {str}:
+        return column
+    table = np.array(values)
+    if len(types) > 1 or (types == {int} and table.dtype != np.int64):
+        table = np.array(list(map(_as_comparable, values)), object)
+    return Column(table[column.array], column.mask)
 
 
 def _as_exact(states: States) -> States:

@@ -46,6 +46,7 @@ class _EventBinder(Binder):
         self.trace = trace
         self.text = text
         self.unseen = {}
+        self.own_columns = {}
         kinds = pa.array([kind.label for kind in Kind])
         self.known = {
             "process": Column(trace.process, None, pa.array(trace.processes, pa.string())),
@@ -57,9 +58,9 @@ class _EventBinder(Binder):
     def process(self, field: FieldOf) -> int:
         return 0
 
-    def column(self, field: FieldOf) -> Column:
+    def column(self, field: FieldOf, is_state: bool = False) -> Column:
         known = self.known.get(field.name)
-        return super().column(field) if known is None else known
+        return super().column(field, is_state) if known is None else known
 
     def states(self, field: FieldOf, process: int) -> States:
         column = self.column(field)

@@ -10,7 +10,7 @@ from tracekit.execution import Execution
 from tracekit.report.times import Times
 from tracekit.trace.columns import AnyColumn, Column, from_arrow
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace, having
+from tracekit.trace.trace import Trace, having, state_columns
 from tracekit.trace.values.fixed_point import FixedPoint
 from tracekit.vocabulary.lock import LEASE_END
 from tracekit.vocabulary.snapshot import TRANSFERS
@@ -37,7 +37,7 @@ def with_derived_fields(execution: Execution) -> Trace:
         )
         derived[LEASE_END] = _derive_lease_ends(execution)
     added = {name: column for name, column in derived.items() if column is not None}
-    return replace(trace, columns={**trace.columns, **added}) if added else trace
+    return replace(trace, columns={**state_columns(trace), **added})
 
 
 def _read_numbers(trace: Trace, field: str) -> tuple[Int64, Bool]:

@@ -13,7 +13,7 @@ from tracekit.report.state.raft_logs import find_logs
 from tracekit.report.state.variables import drop_repeats, find_keys, find_series
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import FIELD, Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import RECORD_KEY, Trace, state_columns
 from tracekit.vocabulary import find_field, raft, snapshot, vocabularies
 from tracekit.vocabulary.state import State, Variable, latest
 
@@ -78,13 +78,15 @@ def _declare_other_fields(trace: Trace, covered: Container[str]) -> State:
 
     # A field that only errors and faults have, such as an error's text, is not a process's state.
     is_ordinary = ~trace.is_kind(Kind.FAIL, Kind.INFO, Kind.FAULT)
-    others = filter(is_other, trace.columns)
-    fields = [field for field in others if trace.columns[field].filled[is_ordinary].any()]
+    columns = state_columns(trace)
+    others = filter(is_other, columns)
+    fields = [field for field in others if columns[field].filled[is_ordinary].any()]
     if len(fields) <= MAX_FIELDS:
         title = "Latest values"
     else:
         title = f"Latest values of {MAX_FIELDS} of {len(fields)} fields"
-    return State(title, tuple(Variable(field, latest(field)) for field in fields[:MAX_FIELDS]))
+    variables = [Variable(field.removeprefix(RECORD_KEY), latest(field)) for field in fields]
+    return State(title, tuple(variables[:MAX_FIELDS]))
 
 
 def _build_table(state: State, execution: Execution, trace: Trace) -> StateTable:
