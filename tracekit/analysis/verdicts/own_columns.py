@@ -69,6 +69,8 @@ def guess_about_columns(
 
 
 def _list_unread(trace: Trace) -> list[str]:
+    if trace.run.marks.is_own_protocol:  # The simulator has filled in the keys and outcomes.
+        return []
     names = [name for name in trace.columns if name not in FIELD and not find_field(name)]
     names = [name for name in names if not name.startswith("tracekit.") and trace.get(name)]
     return [name for name in names if name not in ("final?", *trace.run.ignored_columns)]

@@ -230,7 +230,7 @@ class Binder:
             return Column(kind == Kind.RESTART, (kind == Kind.CRASH) | (kind == Kind.RESTART))
         key = (field.name, is_state)
         if key not in self.own_columns:
-            self.own_columns[key] = own_column(self.trace, *key)
+            self.own_columns[key] = _read_own_field(self.trace, *key)
         column = self.own_columns[key] or self.trace.get(field.name)
         if column is None and RECORD_KEY + field.name in self.trace:
             summary = f"only messages have the field {field.name}, so it is no node's state"
@@ -361,11 +361,11 @@ def _as_comparable(value: str | float) -> str | float:
     return _Word(value) if isinstance(value, str | bool) else value
 
 
-def own_column(trace: Trace, name: str, is_state: bool) -> Column | None:
+def _read_own_field(trace: Trace, name: str, is_state: bool) -> Column | None:
     """Returns a field that a user's node recorded, with the types of its values restored.
 
-    tracekit may have a column of the same name, such as ``key``. That one comes first in an event,
-    but a node's state is what the node recorded.
+    tracekit may have a column of the same name, such as ``key``. An event that has both gives
+    tracekit's value, but a node's state is only what the node recorded.
     """
     column = (state_columns(trace) if is_state else trace.columns).get(RECORD_KEY + name)
     if not isinstance(column, Column) or column.texts is None:
@@ -380,6 +380,7 @@ def own_column(trace: Trace, name: str, is_state: bool) -> Column | None:
     if types <= {str}:
         return column
     table = np.array(values)
+    # Python's own values keep mixed types apart, and long integers exact.
     if len(types) > 1 or (types == {int} and table.dtype != np.int64):
         table = np.array(list(map(_as_comparable, values)), object)
     return Column(table[column.array], column.mask)
