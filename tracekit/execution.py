@@ -332,8 +332,11 @@ class Execution:
     def text(self, row: int | str) -> str:
         """A short description of an event."""
         row = self.trace.row(row)
-        fields = without_record_keys(self.trace).fields(int(row))
-        return describe(fields, Kind(self.trace.kind[row]).label)
+        return describe(self._quotable.fields(int(row)), Kind(self.trace.kind[row]).label)
+
+    @cached_property
+    def _quotable(self) -> Trace:
+        return without_record_keys(self.trace)
 
     def edge(self, start: int | str, end: int | str, reason: str | None = None) -> Edge:
         """A witness edge between two events.

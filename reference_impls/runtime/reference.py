@@ -14,12 +14,12 @@ from reference_impls.runtime.schedule import Schedule, Scripted, draw_faults, un
 from reference_impls.runtime.schedule_file import read_schedule
 from reference_impls.runtime.settings import command, coverage, validate
 from reference_impls.runtime.story import tell_faults
-from reference_impls.runtime.watch import CHECK, STEPS
+from reference_impls.runtime.watch import CHECK
 from tracekit.base.redaction import redact_path
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.samples import find_schedule
 from tracekit.protocols import STORY, UNSTRUCK, Simulation
-from tracekit.trace.provenance.marks import OWN_PROTOCOL
+from tracekit.trace.provenance.marks import INVARIANT_STEPS, OWN_PROTOCOL
 from tracekit.trace.run import PROGRESS, Run
 from tracekit.trace.trace import Trace
 
@@ -129,7 +129,7 @@ def _with_watched(run: Run, cluster: Cluster) -> Run:
     watch = cluster.watch
     claims = run.claims or ()
     if watch.invariant:
-        run = replace(run, other={**run.other, STEPS: watch.steps})
+        run = replace(run, other={**run.other, INVARIANT_STEPS: watch.steps})
     if watch.is_violated:  # The run was stopped, so it is neither idle nor stuck.
         safety = tuple(claim for claim in claims if claim not in (PROGRESS, CHECK))
         return replace(run, claims=(*safety, CHECK), quiescent=None)

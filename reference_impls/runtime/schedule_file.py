@@ -180,7 +180,9 @@ def _require_table(
     for key, value in table.items():
         if key not in types:
             near = nearest(key, types)
-            raise TracekitError("TK406", f"unknown key {key}", at=at, want=", ".join(types), near=near)
+            raise TracekitError(
+                "TK406", f"unknown key {key}", at=at, want=", ".join(types), near=near
+            )
         _typed(value, types[key], key, at)
     if missing := [key for key in needed if key not in table]:
         raise TracekitError("TK406", "this table needs more keys", at=at, want=", ".join(missing))

@@ -5,32 +5,32 @@ from collections.abc import Sequence
 from reference_impls.runtime.faults import DROP, HOLD
 from reference_impls.runtime.schedule import Scripted
 from reference_impls.runtime.steps import START, TIMER, Anchor, StepKind
-from tracekit.base.words import as_sentence, listed, rough_duration
+from tracekit.base.words import listed, rough_duration
 
 WORDING = {
-    "loss": "{rate} of the messages were lost{lasting}",
-    "duplication": "{rate} of the messages arrived twice{lasting}",
-    "reordering": "{rate} of the messages were overtaken{lasting}",
-    "partition": "{first} cut off from {rest}{lasting}",
-    "one-way-partition": "{senders} could not reach {rest}{lasting}",
-    "flapping-partition": "{first} cut off from {rest} again and again{lasting}",
+    "loss": "{rate} of the messages were lost",
+    "duplication": "{rate} of the messages arrived twice",
+    "reordering": "{rate} of the messages were overtaken",
+    "partition": "{first} cut off from {rest}",
+    "one-way-partition": "{senders} could not reach {rest}",
+    "flapping-partition": "{first} cut off from {rest} again and again",
     "crash": "{process} crashed{lasting}",
     "mid-step-crash": "{process} crashed{lasting}",
     "disk-loss": "{process} crashed{lasting} and lost its disk",
     "pause": "{process} paused for {time}",
-    "slow": "{process} took {time} for each step{lasting}",
+    "slow": "{process} took {time} for each step",
     "clock-drift": "the clock of {process} ran at {rate} of the true rate, and was off by {time}",
     "clock-step": "the clock of {process} jumped by {time}",
-    "send-omission": "{process} failed to send {rate} of its messages{lasting}",
-    "receive-omission": "{process} failed to receive {rate} of its messages{lasting}",
-    DROP: "each {message} from {senders} to {rest} was lost{lasting}",
-    HOLD: "each {message} from {senders} to {rest} came {time} late{lasting}",
+    "send-omission": "{process} failed to send {rate} of its messages",
+    "receive-omission": "{process} failed to receive {rate} of its messages",
+    DROP: "each {message}{links} was lost",
+    HOLD: "each {message}{links} was held for {time}",
 }
 
 
 def tell_faults(struck: Sequence[Scripted]) -> list[str]:
     """Returns sentences such as "At 212 ms, n2 crashed for 5 ms, just after it sent Vote."."""
-    return [as_sentence(_tell(entry)) for entry in struck]
+    return [f"{_tell(entry)}." for entry in struck]
 
 
 def describe_kind(kind: StepKind) -> str:
@@ -44,18 +44,25 @@ def _tell(entry: Scripted) -> str:
     step = entry.step
     senders, *others = step.groups or [()]
     lasting = f" for {rough_duration(entry.for_ns)}" if entry.for_ns else ""
-    what = WORDING[entry.fault].format(
+    wording = WORDING[entry.fault]
+    rest = listed([name for group in others for name in group])
+    what = wording.format(
         process=step.process,
         senders=listed(senders),
         first=f"{listed(senders)} {'was' if len(senders) == 1 else 'were'}",
-        rest=listed([name for group in others for name in group]),
+        rest=rest,
+        links=" between the nodes" if [senders] == others else f" from {listed(senders)} to {rest}",
         rate=f"{step.rate or 0:.0%}",
         time=rough_duration(step.time_ns),
         message=step.message or "message",
         lasting=lasting,
     )
-    when = f"at {rough_duration(entry.at_ns)}" if entry.at_ns else "from the start"
-    if entry.after is None:
+    start = rough_duration(entry.at_ns) if entry.at_ns else "the start"
+    is_instant = "{lasting}" in wording or entry.fault in ("pause", "clock-step")
+    when = f"At {start}" if is_instant else f"From {start}"
+    if entry.for_ns and not is_instant:
+        when += f" to {rough_duration(entry.at_ns + entry.for_ns)}"
+    if entry.after is None or not entry.at_ns:
         return f"{when}, {what}"
 
     is_subject = what.startswith(f"{entry.after.process} ") and len(senders) <= 1

@@ -15,8 +15,6 @@ from tracekit.base.words import shorten_within
 
 Invariant = Callable[[list[Any]], object]
 CHECK = "own.invariant"
-STEPS = "invariant_steps"
-"""The key under which a trace says after how many steps the invariant was evaluated."""
 
 NOT_THE_USERS = frozenset({"reference_impls", "tracekit", *sys.stdlib_module_names})
 GIVEN_TO_NODES = frozenset({"name", "nodes", "others", "random", "stable", "now"})

@@ -81,7 +81,9 @@ class Adversary:
         if step := self._draw_step(name, anchor, effects, for_ns):
             step = replace(step, drawn=False, anchored=True)
             is_instant = name in ("pause", "clock-step", "clock-drift")
-            self.cluster.anchors.strike(Scripted(0, name, step, 0 if is_instant else for_ns, anchor))
+            self.cluster.anchors.strike(
+                Scripted(0, name, step, 0 if is_instant else for_ns, anchor)
+            )
 
     def _draw_duration(self, name: str) -> int:
         """A fault is over at once, or lasts between a third of the timeout and five times it."""

@@ -57,7 +57,9 @@ class Coverage:
 
     def describe(self) -> Iterator[tuple[str, str]]:
         """Yields the lines of the summary, each with its label."""
-        calls = f"; {self.succeeded:,} of {count(self.calls, 'call')} succeeded" if self.calls else ""
+        calls = (
+            f"; {self.succeeded:,} of {count(self.calls, 'call')} succeeded" if self.calls else ""
+        )
         yield "TRIED", f"{count(self.runs, 'run')} with {count(self.steps, 'step')}{calls}"
         faults = ", ".join(f"{number:,} {name}" for name, number in self.faults.most_common())
         yield "FAULTS", faults or "none"

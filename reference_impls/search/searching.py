@@ -117,7 +117,9 @@ class _Searcher:
         effort = f"{count(self.coverage.runs, 'run')} with {count(self.coverage.steps, 'step')}"
         return self._conclude(best, [("TRIED", effort + shrunk)], None)
 
-    def _conclude(self, chosen: Outcome, report: list[tuple[str, str]], gap: str | None) -> Searched:
+    def _conclude(
+        self, chosen: Outcome, report: list[tuple[str, str]], gap: str | None
+    ) -> Searched:
         """Replays the chosen run with full recording. `gap` says why it must not pass."""
         plan = self.trials.plan(_trim(chosen))
         cluster = self.trials.replay(plan)
@@ -130,7 +132,11 @@ class _Searcher:
         option = "--search", f"{self.request.seconds:g}s"
         again = command(design, replace(self.asked, faults=faults), plan.bug, *option)
         run = replace(trace.run, command=again, unread=(gap,) if gap else ())
-        schedule = format_schedule(plan.schedule, plan.simulation) if chosen.is_doubtful or chosen.violated else ""
+        schedule = (
+            format_schedule(plan.schedule, plan.simulation)
+            if chosen.is_doubtful or chosen.violated
+            else ""
+        )
         return Searched(replace(trace, run=run), schedule, report)
 
 
@@ -142,7 +148,9 @@ def _trim(outcome: Outcome) -> Outcome:
     """Cuts off what follows a broken invariant, and claims progress only if that is the finding."""
     pace = outcome.schedule.pace
     assert pace
-    is_about_progress = outcome.violated == PROGRESS or (outcome.is_doubtful and not outcome.violated)
+    is_about_progress = outcome.violated == PROGRESS or (
+        outcome.is_doubtful and not outcome.violated
+    )
     pace = replace(pace, claims_progress=pace.claims_progress and is_about_progress)
     if outcome.violated == CHECK:
         end_ns = round_time(outcome.end_ns + MILLISECOND)

@@ -77,7 +77,9 @@ class Space:
         script = tuple(
             Scripted(0, name, Step(rate=rate, drawn=False)) for name, rate in rates.items() if rate
         )
-        return replace(self.base, simulation=simulation, schedule=Schedule(script=script, pace=pace))
+        return replace(
+            self.base, simulation=simulation, schedule=Schedule(script=script, pace=pace)
+        )
 
     @property
     def calm_ns(self) -> int:

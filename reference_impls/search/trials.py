@@ -107,7 +107,9 @@ class Trials:
 
         violated = [one for one in alarms if one.verdict is Verdict.VIOLATED]
         first = min(violated, key=lambda one: (one.check == PROGRESS, one.position), default=None)
-        return replace(outcome, violated=first.check if first is not None else "", is_doubtful=bool(alarms))
+        return replace(
+            outcome, violated=first.check if first is not None else "", is_doubtful=bool(alarms)
+        )
 
     def _list_alarms(self, cluster: Cluster, coverage: Coverage) -> list[CheckResult]:
         coverage.work_s += STEP_S * cluster.simulator.steps

@@ -6,10 +6,11 @@ This module has `analyze` and its keywords, which `show`, `shrink` and `sql` tak
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, get_args
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypedDict, Unpack, get_args
+from weakref import WeakKeyDictionary
 
 from tracekit.analysis import whole
 from tracekit.analysis.analyst import Analyst, Resources, check_whole
@@ -26,6 +27,7 @@ from tracekit.history.models.user import model_of
 from tracekit.inputs.recognize.choice import Formats, parse_formats, with_lines
 from tracekit.inputs.settings import Settings as RunSettings
 from tracekit.inputs.whole.python_values import Source, trace_of
+from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
     from tracekit.monitors.loading import MonitorSource
@@ -95,6 +97,27 @@ class Settings(TypedDict, total=False):
     horizon: int
 
 
+class Origin(NamedTuple):
+    """How `simulate` made a trace.
+
+    Attributes
+    ----------
+    keywords: what it checked. A violation of a monitor would vanish if `analyze` forgot them.
+    repeat: if the trace stands for many runs, this makes them again under other keywords.
+    """
+
+    keywords: Settings
+    repeat: Callable[[Settings], Trace] | None
+
+
+ORIGINS: WeakKeyDictionary[Trace, Origin] = WeakKeyDictionary()
+
+
+def origin_of(source: object) -> Origin:
+    """Returns a simulated trace's origin. That of any other source is empty."""
+    return ORIGINS[source] if isinstance(source, Trace) and source in ORIGINS else Origin({}, None)
+
+
 def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result:
     """Checks one run. A violation is part of the result, never an exception.
 
@@ -148,7 +171,7 @@ def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result:
         for any other wrong argument; TK321 for an operation that cannot be read.
     """
     try:
-        result = _analyze(source, settings)
+        result = _analyze(source, origin_of(source).keywords | settings)
     except TracekitError as error:
         error.at = KEYWORDS.get(error.at or "", error.at)
         raise
@@ -288,13 +311,13 @@ def settings_of(keywords: Settings) -> RunSettings:
         model=_model(keywords.get("model")),
         expect=keywords.get("expect"),
         causality=causality,
-        skew=None if (skew := keywords.get("skew")) is None else _seconds(skew, "skew="),
-        budget=_seconds(keywords.get("budget", Options.budget_s), "budget="),
+        skew=None if (skew := keywords.get("skew")) is None else parse_seconds(skew, "skew="),
+        budget=parse_seconds(keywords.get("budget", Options.budget_s), "budget="),
         complete=keywords.get("complete", False),
         join=keywords.get("join") or None,
         order=keywords.get("order"),
         repeats=keywords.get("repeats"),
-        settle=_seconds(keywords["settle"], "settle=") if "settle" in keywords else None,
+        settle=parse_seconds(keywords["settle"], "settle=") if "settle" in keywords else None,
     )
 
 
@@ -320,7 +343,7 @@ def _model(given: object) -> str | Model | None:
     return model_of(given, getattr(given, "__name__", type(given).__name__), at="model=")
 
 
-def _seconds(given: Duration, at: str) -> float:
+def parse_seconds(given: Duration, at: str) -> float:
     given = given.total_seconds() if isinstance(given, timedelta) else given
     try:
         return parse_duration(given if isinstance(given, str) else f"{given}s")

@@ -2,23 +2,25 @@
 
 import os
 import re
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
+from typing import Any
 
 import numpy as np
 
-from tracekit.analysis.result import RunResult
-from tracekit.analysis.whole import analyze
-from tracekit.api import names
+from tracekit.api import ORIGINS, Duration, Origin, names, parse_seconds, settings_of
 from tracekit.api.own_protocols import choose_protocol
+from tracekit.api.searches import search_and_save, try_seeds
 from tracekit.errors import TracekitError, nearest
-from tracekit.protocols import MAX_NODES, Protocol, Simulation, parse_faults
-from tracekit.results import Verdict
+from tracekit.protocols import MAX_NODES, Simulation, parse_faults
 from tracekit.trace.files import kinds
 from tracekit.trace.files.output import require_replaceable
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
+
+CHECK_KEYWORDS = (
+    "checks", "check", "expect", "model", "never", "inevitable", "monitors", "per", "rules", "rule",
+    "causality", "skew", "budget",
+)  # fmt: skip
 
 
 def simulate(
@@ -33,9 +35,10 @@ def simulate(
     clients: int = Simulation.clients,
     operations: int = Simulation.operations,
     runs: int | None = None,
+    search: Duration | None = None,
     output: str | os.PathLike[str] | None = None,
     progress: Callable[[int, int], None] | None = None,
-    **settings: str | int,
+    **settings: Any,
 ) -> Trace:
     """Runs a protocol, and returns the trace that ``tracekit simulate`` would write.
 
@@ -50,16 +53,19 @@ def simulate(
     mutant: the name of a deliberate bug.
     runs: try up to this many consecutive seeds, and return the first run that does not hold, or
         else the last one.
-    output: also write the trace to this Parquet file.
+    search: search for about this long, as in ``"30s"``, and return a shrunk violation, or else a
+        run that has the search's verdict.
+    output: also write the trace to this Parquet file, and a search's schedule beside it.
     progress: called with the number of a run's operations that are done, and their total.
-    settings: the protocol's own options, such as Raft's ``reads="lease"``.
+    settings: the protocol's own options, such as Raft's ``reads="lease"``, and those
+        keywords of `analyze` that say what to check. They also apply when you analyze the result.
 
     Raises
     ------
     TracekitError: TK320 for an unknown keyword or a wrong number; TK4xx as for the command.
     """
     chosen = choose_protocol(protocol if isinstance(protocol, type) else str(protocol))
-    known = [*(simulate.__kwdefaults__ or ()), *chosen.settings]
+    known = [*(simulate.__kwdefaults__ or ()), *chosen.settings, *CHECK_KEYWORDS]
     for name in sorted(settings.keys() - known):
         raise TracekitError(
             "TK320", f"there is no keyword {name}", want=", ".join(known), near=nearest(name, known)
@@ -70,6 +76,11 @@ def simulate(
     if output is not None:
         require_replaceable(output, kinds.PARQUET)
 
+    if runs is not None and search is not None:
+        raise TracekitError("TK320", "give either runs= or search=")
+
+    keywords: Any = {name: settings.pop(name) for name in CHECK_KEYWORDS if name in settings}
+    settings_of(keywords)
     simulation = Simulation(
         nodes=chosen.default_nodes if nodes is None else _integer(nodes, "nodes=", 1, MAX_NODES),
         seed=_integer(seed, "seed=", 0),
@@ -81,53 +92,29 @@ def simulate(
         operations=_integer(operations, "operations=", 0),
         settings={name: str(value) for name, value in settings.items()},
     )
-    try:
+
+    def run(keywords: Any, output: str | os.PathLike[str] | None = None) -> Trace:
+        if search is not None:
+            seconds = parse_seconds(search, "search=")
+            return search_and_save(chosen, simulation, seconds, keywords, output).trace
         if runs is None:
             trace = chosen.simulate(simulation, progress)
         else:
-            for search in try_seeds(chosen, simulation, _integer(runs, "runs=", 1), progress):
-                trace = search.trace
+            number = _integer(runs, "runs=", 1)
+            for seeds in try_seeds(chosen, simulation, number, keywords, progress):
+                trace = seeds.trace
+        if output is not None:
+            write_parquet(trace, output)
+        return trace
+
+    try:
+        trace = run(keywords, output)
     except TracekitError as error:
         if error.at and error.at.startswith("--"):
             error.at = re.sub(r"--(\w+) ?", r"\1=", error.at)
         raise
-    if output is not None:
-        write_parquet(trace, output)
+    ORIGINS[trace] = Origin(keywords, None if runs is None and search is None else run)
     return trace
-
-
-class Search(NamedTuple):
-    """The run that a search of seeds has settled on, and how many runs and events it took."""
-
-    trace: Trace
-    result: RunResult
-    runs: int
-    events: int
-
-
-def try_seeds(
-    protocol: Protocol,
-    simulation: Simulation,
-    runs: int,
-    progress: Callable[[int, int], None] | None = None,
-) -> Iterator[Search]:
-    """Yields the state after each of consecutive seeds, up to the first run that does not hold.
-
-    Under faults, a user's protocol may never reach what it claims. The search for a violation then
-    goes on, but it ends on that undecided run unless it finds one.
-    """
-    events = 0
-    undecided = None
-    for done, seed in enumerate(range(simulation.seed, simulation.seed + runs), 1):
-        trace = protocol.simulate(replace(simulation, seed=seed), progress)
-        result = analyze(trace)
-        events += len(trace)
-        if result.verdict is Verdict.UNKNOWN and trace.run.marks.is_own_protocol:
-            undecided = undecided or (trace, result)
-        elif result.exit_code:
-            yield Search(trace, result, done, events)
-            return
-        yield Search(*(undecided or (trace, result)), done, events)
 
 
 def _integer(given: object, at: str, least: int, most: int | None = None) -> int:

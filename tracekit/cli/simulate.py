@@ -8,13 +8,10 @@ from tracekit.base import shell
 from tracekit.base.usercode import names_file
 from tracekit.base.words import listed
 from tracekit.cli.completion import offer
-from tracekit.cli.output import emit
-from tracekit.cli.text import prepare_trace, progress, status
+from tracekit.cli.text import Seconds, prepare_trace
 from tracekit.errors import TracekitError
-lazy from tracekit.analysis.result import RunResult
 lazy from tracekit.api.own_protocols import choose_protocol
-lazy from tracekit.api.simulate import try_seeds
-lazy from tracekit.base.redaction import redact_path
+lazy from tracekit.cli.simulate_runs import Job
 lazy from tracekit.protocols import (
     MAX_NODES,
     Protocol,
@@ -24,8 +21,15 @@ lazy from tracekit.protocols import (
     protocols,
 )
 lazy from tracekit.trace.origins.stamp import Writer
-lazy from tracekit.trace.parquet import write_parquet
-lazy from tracekit.trace.trace import Trace
+
+CHECK_OPTIONS = {
+    "checks": ("--check", "GLOB"),
+    "expect": ("--expect", "MODEL|LEVEL"),
+    "never": ("--never", "EXPR"),
+    "inevitable": ("--inevitable", "EXPR"),
+    "monitors": ("--monitor", "FILE.py"),
+}
+"""The options that `analyze` has too, by their keyword in Python."""
 
 
 class Protocols(click.Group):
@@ -57,7 +61,7 @@ Examples:
   tracekit simulate raft --nodes 5 --seed 7 -o run.parquet
   tracekit simulate raft --faults none --operations 100 -o calm.parquet
   tracekit simulate raft --mutant commit-older-term --runs 50 -o figure8.parquet
-  tracekit simulate ring.py --nodes 5 --runs 200 -o bug.parquet
+  tracekit simulate ring.py --search 30s -o bug.parquet
 
 Run `tracekit simulate PROTOCOL --help` for a protocol's options, faults and mutants.""",
 )
@@ -136,10 +140,21 @@ def _command(protocol: Protocol) -> click.Command:
             ),
         ),
         click.Option(
+            ["--search"],
+            type=Seconds(),
+            help=(
+                "Search short runs under dense faults for a violation, and shrink it. "
+                "The time, such as 30s, is counted in work, so the result is the same on every "
+                "machine. With a schedule in --faults, search near it."
+            ),
+        ),
+        click.Option(
             ["-o", "--output"],
             type=click.Path(dir_okay=False),
-            required=True,
-            help="Write the trace to this file, which must end in .parquet.",
+            help=(
+                "Write the trace to this file, which must end in .parquet. "
+                "A search also writes its schedule beside it, as .toml."
+            ),
         ),
     ]
     if len(protocol.transports) > 1:
@@ -161,7 +176,11 @@ def _command(protocol: Protocol) -> click.Command:
                 "value."
             ),
         )
-        options.insert(-2, flag)
+        options.insert(-3, flag)
+    for keyword, (option, metavar) in CHECK_OPTIONS.items():
+        many = keyword != "expect"
+        text = "Check each run, as `tracekit analyze` does with this option."
+        options.append(click.Option([option, keyword], multiple=many, metavar=metavar, help=text))
     return click.Command(
         protocol.name,
         params=options,
@@ -236,8 +255,36 @@ def _schedules(protocol: Protocol) -> str:
 
 
 def _run(
-    protocol: Protocol, faults: str | None, runs: int | None, output: str, **values: Any
+    protocol: Protocol, runs: int | None, search: float | None, output: str | None, **values: Any
 ) -> int:
+    faults = values.pop("faults")
+    if runs is not None and search is not None:
+        raise click.UsageError("Give either --runs or --search.")
+    if output is not None:
+        _prepare_output(output)
+    elif runs is None and search is None and not str(faults).endswith(".toml"):
+        raise click.UsageError("Missing option '-o' / '--output'.")
+
+    checks = {name: given for name in CHECK_OPTIONS if (given := values.pop(name))}
+    words: list[str] = []
+    for name, given in checks.items():
+        for value in [given] if isinstance(given, str) else given:
+            words += CHECK_OPTIONS[name][0], value
+    settings = {
+        name.removeprefix("setting_"): values.pop(name)
+        for name in list(values)
+        if name.startswith("setting_")
+    }
+    chosen = {name: value for name, value in settings.items() if value is not None}
+    wanted = None if faults is None else parse_faults(faults)
+    simulation = Simulation(faults=wanted, settings=chosen, **values)
+    job = Job(protocol, simulation, output, checks, tuple(words))
+    if search is not None:
+        return job.run_search(search)
+    return job.run_once() if runs is None else job.run_seeds(runs)
+
+
+def _prepare_output(output: str) -> None:
     if not output.endswith(".parquet"):
         raise TracekitError(
             "TK411",
@@ -252,66 +299,3 @@ def _run(
         )
     # The trace needs no stamp, since it says which command repeats it.
     prepare_trace(Writer("simulate", output), "--output")
-
-    wanted = None if faults is None else parse_faults(faults)
-    settings = {
-        name.removeprefix("setting_"): values.pop(name)
-        for name in list(values)
-        if name.startswith("setting_")
-    }
-    chosen = {name: value for name, value in settings.items() if value is not None}
-    simulation = Simulation(faults=wanted, settings=chosen, **values)
-    if runs is None:
-        return _run_once(protocol, simulation, output)
-    return _run_seeds(protocol, simulation, runs, output)
-
-
-def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
-    with progress(f"simulating {protocol.name}") as advance:
-        trace = protocol.simulate(simulation, advance)
-    write_parquet(trace, output)
-    emit(f"{output}   {len(trace):,} events from {len(trace.processes)} processes")
-    _say_if_cut_off(trace)
-    emit(f"next: {shell.command('analyze', shell.as_argument(output))}")
-    return 0
-
-
-def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: str) -> int:
-    """Tries one seed after another until a run does not hold.
-
-    Writes that run, or else the last one.
-    """
-    with status(f"{protocol.name}: {runs} runs") as say:
-        for search in try_seeds(protocol, simulation, runs):
-            so_far = f"{protocol.name}: {search.runs} of {runs} runs, {search.events:,} events"
-            say(so_far)
-
-    result = search.result
-    write_parquet(search.trace, output)
-    is_last = search.trace.run.seed in (None, simulation.seed + search.runs - 1)
-    emit(f"{so_far}; {_outcome(result, 'the last one' if is_last else 'one of them')}")
-    _say_if_cut_off(search.trace)
-    if not result.exit_code and simulation.mutant:
-        emit(
-            f"{simulation.mutant} had no visible effect: try more --runs or --operations, "
-            "or other --faults"
-        )
-    if result.exit_code:
-        again = (result.again or "").removesuffix("run.parquet")
-        for path in protocol.name, *(simulation.faults or ()):  # The trace may have only its name.
-            again = again.replace(f" {shell.quoted(redact_path(path))} ", f" {shell.quoted(path)} ")
-        emit(f"again: {again}{shell.quoted(output)}")
-    emit(f"next: {shell.command('analyze', shell.as_argument(output))}")
-    return result.exit_code
-
-
-def _say_if_cut_off(trace: Trace) -> None:
-    if trace.run.quiescent is False:
-        emit("the run does not end by itself, so it was cut off; --operations makes it longer")
-
-
-def _outcome(result: RunResult, which: str) -> str:
-    if not result.exit_code:
-        return "all of them hold"
-    broken = [c.check for c in result.required if str(c.verdict) == str(result.verdict)]
-    return f"{which} is {result.verdict}: {', '.join(broken) or 'nothing was examined'}"

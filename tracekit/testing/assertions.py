@@ -2,7 +2,7 @@
 
 from typing import Unpack
 
-from tracekit.api import Names, Settings, analyze, names, patterns_of
+from tracekit.api import Names, Settings, analyze, names, origin_of, patterns_of
 from tracekit.api.result import CheckFailed, Result
 from tracekit.base import shell
 from tracekit.base.statements import Why, code_of
@@ -19,17 +19,26 @@ LINEARIZABLE = "consistency.linearizable"
 def assert_holds(source: Source, *patterns: Names, **settings: Unpack[Settings]) -> Result:
     """Asserts that a run passes the checks that match `patterns`, such as ``"raft.*"``.
 
-    The source and the keywords are those of `tracekit.analyze`.
+    The source and the keywords are those of `tracekit.analyze`. If the source stands for many
+    simulated runs, all of them must pass.
 
     Raises
     ------
     CheckFailed: an AssertionError with the terminal's explanation, if a required check is violated
         or unknown, or if a pattern or `expect` found nothing to examine.
     """
-    settings["checks"] = globs = (
-        *(glob for given in patterns for glob in names(given)),
-        *patterns_of(settings),
-    )
+    globs = (*(glob for given in patterns for glob in names(given)), *patterns_of(settings))
+    if globs:
+        settings["checks"] = globs
+    result = _assert_one_holds(source, globs, settings)
+    origin = origin_of(source)
+    if origin.repeat and origin.keywords | settings != origin.keywords:
+        settings = origin.keywords | settings
+        return _assert_one_holds(origin.repeat(settings), globs, settings)
+    return result
+
+
+def _assert_one_holds(source: Source, globs: tuple[str, ...], settings: Settings) -> Result:
     try:
         result = analyze(source, **settings)
     except TracekitError as error:  # it names its place; our frames would only bury it
