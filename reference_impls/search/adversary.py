@@ -193,5 +193,5 @@ class Uneven(Adversary):
 
 def pick_strategy(number: int, allowed: Sequence[str]) -> type[Adversary]:
     """Returns the strategy of a search's run with this number. They take turns."""
-    strategies = (Rare, Ambush, Uneven) if HOLD in allowed else (Rare, Ambush)
+    strategies = (Rare, Ambush, Rare, Ambush, Uneven) if HOLD in allowed else (Rare, Ambush)
     return strategies[number % len(strategies)]

@@ -99,7 +99,7 @@ class _Searcher:
         plan = space.draw_plan(random, timeout_ns)
         if given.schedule.script or given.schedule.pace:
             plan = given if number == 0 and given.schedule.pace else vary(given, plan, random)
-            if number % 2 == 0:  # Every other run has no faults but the given ones.
+            if number == 0 or random.random() < 0.5:  # These have no faults but the given ones.
                 return self.trials.run(plan)
         strategy = pick_strategy(number, space.faults)
         return self.trials.run(

@@ -4,7 +4,7 @@ This is swarm testing (Groce et al. 2012). Durations are multiples of one of the
 timeouts, because a fault matters most if it lasts about as long as the nodes take to notice it.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from random import Random
@@ -58,7 +58,7 @@ class Space:
         given = self.base.simulation
         clients = given.clients
         if clients == Simulation.clients:
-            clients = random.choice((1, 2, 3, 3))
+            clients = random.choice((1, 2, 2, 3, 3))
         operations = given.operations
         if operations == Simulation.operations:
             operations = clients * OPERATIONS_PER_CLIENT
@@ -66,7 +66,7 @@ class Space:
         simulation = replace(given, seed=seed, faults=None, clients=clients, operations=operations)
 
         pace = Pace(
-            faults_ns=round_time(timeout_ns * random.choice((4, 7, 13))),
+            faults_ns=round_time(timeout_ns * random.choice((5, 10, 15))),
             calm_ns=self.calm_ns,
             think_ns=round_time(timeout_ns * random.choice((0.3, 1, 2.5))),
             patience_ns=round_time(timeout_ns * random.choice((0.2, 1, 2.5))),
@@ -96,25 +96,28 @@ def round_time(ns: float) -> int:
 
 
 def _measure_timeouts(base: Plan) -> tuple[int, ...]:
-    """Returns the usual delay of each timer that the nodes postpone or cancel before it fires.
+    """Returns the usual delay of each timer that is postponed or canceled more often than it fires.
 
     That tells a timeout from a heartbeat. If there is none, all timers count.
     """
     delays: dict[str, list[int]] = defaultdict(list)
-    timeouts: set[str] = set()
+    averted: Counter[str] = Counter()
 
     def observe(host: Host, cause: Cause, effects: Sequence[Effect]) -> None:
-        for effect in effects if host.name in base.nodes else ():
+        if host.name not in base.nodes:
+            return
+        if isinstance(cause, str):
+            averted[name_timer(cause)] -= 1
+        for effect in effects:
             if isinstance(effect, SetTimer):
                 delays[name_timer(effect.name)].append(effect.delay_ns)
             if isinstance(effect, SetTimer | CancelTimer) and effect.name in host.deadlines:
-                timeouts.add(name_timer(effect.name))
+                averted[name_timer(effect.name)] += 1
 
     simulation = replace(base.simulation, faults=(), operations=OPERATIONS_PER_CLIENT)
     cluster = Cluster(replace(base, simulation=simulation, schedule=Schedule()), History())
     cluster.simulator.before_effects = observe
     run_guarded(cluster)
 
-    usual = [median_low(delays[name]) for name in timeouts or delays]
-    longest = max([*usual, MIN_TIMEOUT_NS])
-    return tuple(sorted({max(one, MIN_TIMEOUT_NS) for one in usual} | {longest}))
+    usual = {max(median_low(delays[name]), MIN_TIMEOUT_NS) for name in +averted or delays}
+    return tuple(sorted(usual)) or (MIN_TIMEOUT_NS,)

@@ -27,10 +27,10 @@ LONGER_CALM = 10
 """A run that seems stuck gets this many times as long to recover, in case its nodes back off."""
 
 # The usual times in seconds, on two cores.
-STEP_S = 9e-6
-ROW_S = 9e-6
-ANALYSIS_S = 2e-3
-CHECK_S = 1e-3
+STEP_S = 13e-6
+ROW_S = 3e-6
+ANALYSIS_S = 4e-3
+CHECK_S = 6e-4
 
 
 @dataclass(frozen=True)
