@@ -11,7 +11,7 @@ from typing import Any
 from reference_impls.runtime.anchors import Anchors
 from reference_impls.runtime.faults import Nemesis
 from reference_impls.runtime.network import NETWORKS
-from reference_impls.runtime.pace import PacedClient
+from reference_impls.runtime.pace import Mood, PacedClient
 from reference_impls.runtime.plan import Plan
 from reference_impls.runtime.process import Process, Stable
 from reference_impls.runtime.recording import Recording
@@ -36,6 +36,7 @@ class Cluster:
         self.nodes: Sequence[str] = plan.nodes
         self.at_risk: Sequence[str] = plan.nodes
         self.pace = plan.schedule.pace
+        self.mood = Mood()
         self.early_end_ns: int | None = None
         network = NETWORKS[plan.simulation.network](plan.random("network"))
         self.network = plan.design.scheduler(plan.simulation, network)
@@ -65,7 +66,7 @@ class Cluster:
         self.plan.begin_faults(self.nemesis)
         self.plan.schedule.check(self.at_risk)
         if self.pace:
-            self.later(self.pace.faults_ns, self.nemesis.stop)
+            self.later(self.pace.faults_ns, self._calm_down)
         try:
             self.simulator.run()
         except Broken as broken:
@@ -75,6 +76,10 @@ class Cluster:
                 raise
             self.watch.record_failure(error)
         return self.simulator.recording
+
+    def _calm_down(self) -> None:
+        self.mood.is_calm = True
+        self.nemesis.stop()
 
     def _is_finding(self, error: Exception) -> bool:
         """Whether an exception is a violation, and not a mistake in using the simulator.
@@ -118,6 +123,8 @@ class Cluster:
 
     def start(self, name: str, make: Callable[[], Process], at_risk: bool = False) -> None:
         """Starts a process in addition to the nodes."""
+        if self.mood.is_calm:
+            self.mood.has_left_work = False
         if at_risk:
             self.at_risk = (*self.at_risk, name)
         self._add_host(name, partial(self._pace_client, make, self.random(f"{name}/pace")))
@@ -125,7 +132,7 @@ class Cluster:
     def _pace_client(self, make: Callable[[], Process], random: Random) -> Process:
         if self.pace is None:
             return make()
-        return PacedClient(make(), self.pace, random, lambda: self.nemesis.stopped)
+        return PacedClient(make(), self.pace, self.mood, random)
 
     def progress(self, done: int, total: int) -> None:
         """Reports the run's progress."""

@@ -4,7 +4,7 @@ Ordinary clients keep a store busy, so most of a run's steps are spent on reques
 These think between their calls, and give up quickly on a node that has been cut off.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random
 from typing import Any
@@ -39,13 +39,29 @@ class Pace:
 
 
 @dataclass
+class Mood:
+    """What the clients of one short run share.
+
+    Attributes
+    ----------
+    is_calm: whether the faults have stopped.
+    has_left_work: whether one gave up in haste, and no new client has come since the faults
+        stopped. The run may then look stuck, although nobody gave the nodes a fair chance.
+    """
+
+    is_calm: bool = False
+    has_left_work: bool = False
+
+
+@dataclass
 class PacedClient:
     """Any client, with other delays for its timers ``next`` and ``give-up``."""
 
     client: Process
     pace: Pace
+    mood: Mood
     random: Random
-    is_calm: Callable[[], bool]
+    is_hasty: bool = False
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         return self._retime(self.client.on_start(stable))
@@ -54,6 +70,8 @@ class PacedClient:
         return self._retime(self.client.on_message(now_ns, sender, message))
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
+        if name == "give-up" and self.is_hasty:
+            self.mood.has_left_work = True
         return self._retime(self.client.on_timer(now_ns, name))
 
     def _retime(self, effects: Sequence[Effect]) -> list[Effect]:
@@ -61,9 +79,12 @@ class PacedClient:
 
     def _set(self, timer: SetTimer) -> SetTimer:
         pace = self.pace
+        is_calm = self.mood.is_calm
         if timer.name == "give-up":
-            patience_ns = CALM_PATIENCE * pace.calm_ns if self.is_calm() else pace.patience_ns
-            return SetTimer(timer.name, patience_ns)
-        if timer.name == "next" and not self.is_calm():
+            self.is_hasty = not is_calm
+            return SetTimer(
+                timer.name, CALM_PATIENCE * pace.calm_ns if is_calm else pace.patience_ns
+            )
+        if timer.name == "next" and not is_calm:
             return SetTimer(timer.name, int(pace.think_ns * self.random.random()))
         return timer

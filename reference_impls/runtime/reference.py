@@ -133,9 +133,10 @@ def _with_watched(run: Run, cluster: Cluster) -> Run:
     if watch.is_violated:  # The run was stopped, so it is neither idle nor stuck.
         safety = tuple(claim for claim in claims if claim not in (PROGRESS, CHECK))
         return replace(run, claims=(*safety, CHECK), quiescent=None)
-    if cluster.pace and cluster.pace.claims_progress and PROGRESS not in claims:
-        return replace(run, claims=(*claims, PROGRESS))
-    return run
+    pace = cluster.pace
+    if pace is None or not pace.claims_progress or PROGRESS in claims:
+        return run
+    return run if cluster.mood.has_left_work else replace(run, claims=(*claims, PROGRESS))
 
 
 def run_over_tcp(plan: Plan) -> Trace:

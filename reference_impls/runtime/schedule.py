@@ -67,6 +67,15 @@ class Schedule:
         ends = (entry.at_ns + entry.for_ns for entry in self.script)
         return self.pace.faults_ns if self.pace else max(ends, default=0)
 
+    @property
+    def processes(self) -> list[str]:
+        """The processes that the script names, in order of first mention."""
+        names = []
+        for entry in self.script:
+            names += [entry.step.process, entry.after.process if entry.after else ""]
+            names += [name for group in entry.step.groups for name in group]
+        return list(filter(None, dict.fromkeys(names)))
+
     def begin(self, nemesis: Nemesis) -> None:
         """Hands the schedule to the nemesis. Faults after steps are up to the simulated cluster."""
         nemesis.owed.update(self.names if self.is_named else ())
@@ -84,19 +93,14 @@ class Schedule:
         ------
         TracekitError: TK406 if it names another.
         """
-        for entry in self.script:
-            for name in (
-                entry.step.process,
-                entry.after.process if entry.after else "",
-                *(name for group in entry.step.groups for name in group),
-            ):
-                if name and name not in names:
-                    raise TracekitError(
-                        "TK406",
-                        f"the fault schedule names {name}, which is not part of the run",
-                        at="--faults",
-                        want=", ".join(names),
-                    )
+        for name in self.processes:
+            if name not in names:
+                raise TracekitError(
+                    "TK406",
+                    f"the fault schedule names {name}, which is not part of the run",
+                    at="--faults",
+                    want=", ".join(names),
+                )
 
 
 def _inject(nemesis: Nemesis, entry: Scripted) -> None:

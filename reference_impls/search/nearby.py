@@ -35,6 +35,7 @@ def vary(given: Plan, fresh: Plan, random: Random) -> Plan:
         model.simulation,
         seed=fresh.simulation.seed,
         faults=None,
+        clients=max(model.simulation.clients, given.simulation.clients),
         operations=model.simulation.operations * random.choice((1, 2, 4)),
     )
     schedule = replace(given.schedule, script=script, pace=pace)

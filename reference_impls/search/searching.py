@@ -140,8 +140,12 @@ class _Searcher:
         return Searched(replace(trace, run=run), schedule, report)
 
 
-def _rank(outcome: Outcome) -> tuple[bool, ...]:
-    return bool(outcome.violated), outcome.is_doubtful, outcome.is_clean
+def _rank(outcome: Outcome) -> tuple[int, ...]:
+    """Among runs that hold, the best has faults, and the most checks that examined something."""
+    coverage = outcome.coverage
+    held = coverage.held.total() - coverage.held[PROGRESS]
+    has_progress = coverage.held[PROGRESS]
+    return bool(outcome.violated), outcome.is_doubtful, bool(coverage.faults), held, has_progress
 
 
 def _trim(outcome: Outcome) -> Outcome:

@@ -11,7 +11,7 @@ from random import Random
 from statistics import median_low
 
 from reference_impls.runtime.cluster import Cluster
-from reference_impls.runtime.effects import CancelTimer, Effect, SetTimer
+from reference_impls.runtime.effects import CancelTimer, Effect, Operation, SetTimer
 from reference_impls.runtime.faults import HOLD, Step
 from reference_impls.runtime.mistakes import run_guarded
 from reference_impls.runtime.network import MILLISECOND, SECOND
@@ -39,11 +39,13 @@ class Space:
     base: the run as the user gave it.
     faults: the names of the faults that may strike.
     timeouts: the protocol's timeouts in ns.
+    latency_ns: how long a call usually takes.
     """
 
     base: Plan
     faults: tuple[str, ...]
     timeouts: tuple[int, ...]
+    latency_ns: int
 
     @classmethod
     def around(cls, base: Plan) -> Space:
@@ -51,7 +53,8 @@ class Space:
         faults = base.schedule.names if base.schedule.is_named else tuple(base.tolerates)
         if base.simulation.network != "async" and not base.schedule.is_named:
             faults = tuple(name for name in faults if name != HOLD)
-        return cls(base, faults, _measure_timeouts(base))
+        timing = _Timing(base)
+        return cls(base, faults, timing.timeouts, timing.latency_ns)
 
     def draw_plan(self, random: Random, timeout_ns: int) -> Plan:
         """Returns a short run, with those of its faults that last throughout."""
@@ -69,7 +72,7 @@ class Space:
             faults_ns=round_time(timeout_ns * random.choice((5, 10, 15))),
             calm_ns=self.calm_ns,
             think_ns=round_time(timeout_ns * random.choice((0.3, 1, 2.5))),
-            patience_ns=round_time(timeout_ns * random.choice((0.2, 1, 2.5))),
+            patience_ns=round_time(2 * self.latency_ns + timeout_ns * random.choice((0.2, 1, 2.5))),
             keys=random.choice((1, 2)),
             claims_progress=self.base.design.claims_progress,
         )
@@ -95,29 +98,50 @@ def round_time(ns: float) -> int:
     return max(1, round(ns / MILLISECOND)) * MILLISECOND
 
 
-def _measure_timeouts(base: Plan) -> tuple[int, ...]:
-    """Returns the usual delay of each timer that is postponed or canceled more often than it fires.
+class _Timing:
+    """Measures the nodes' timers and the clients' calls in a run without faults."""
 
-    That tells a timeout from a heartbeat. If there is none, all timers count.
-    """
-    delays: dict[str, list[int]] = defaultdict(list)
-    averted: Counter[str] = Counter()
+    def __init__(self, base: Plan) -> None:
+        self.delays: dict[str, list[int]] = defaultdict(list)
+        self.averted: Counter[str] = Counter()
+        self.invoked: dict[str, int] = {}
+        self.latencies: list[int] = []
+        simulation = replace(base.simulation, faults=(), operations=OPERATIONS_PER_CLIENT)
+        self.cluster = Cluster(replace(base, simulation=simulation, schedule=Schedule()), History())
+        self.cluster.simulator.before_effects = self._observe
+        run_guarded(self.cluster)
 
-    def observe(host: Host, cause: Cause, effects: Sequence[Effect]) -> None:
-        if host.name not in base.nodes:
+    @property
+    def latency_ns(self) -> int:
+        """How long a call usually takes."""
+        return median_low(self.latencies or [0])
+
+    @property
+    def timeouts(self) -> tuple[int, ...]:
+        """The usual delay of each timer that is postponed or canceled more often than it fires.
+
+        That tells a timeout from a heartbeat. If there is none, all timers count.
+        """
+        least_ns = max(MIN_TIMEOUT_NS, 2 * self.latency_ns)
+        usual = [median_low(self.delays[name]) for name in +self.averted or self.delays]
+        return tuple(sorted({max(one, least_ns) for one in usual})) or (least_ns,)
+
+    def _observe(self, host: Host, cause: Cause, effects: Sequence[Effect]) -> None:
+        if host.name in self.cluster.nodes:
+            self._observe_timers(host, cause, effects)
             return
+        now = self.cluster.simulator.now
+        for effect in effects:
+            if isinstance(effect, Operation) and effect.kind == "invoke":
+                self.invoked[host.name] = now
+            elif isinstance(effect, Operation) and effect.kind == "ok":
+                self.latencies.append(now - self.invoked[host.name])
+
+    def _observe_timers(self, host: Host, cause: Cause, effects: Sequence[Effect]) -> None:
         if isinstance(cause, str):
-            averted[name_timer(cause)] -= 1
+            self.averted[name_timer(cause)] -= 1
         for effect in effects:
             if isinstance(effect, SetTimer):
-                delays[name_timer(effect.name)].append(effect.delay_ns)
+                self.delays[name_timer(effect.name)].append(effect.delay_ns)
             if isinstance(effect, SetTimer | CancelTimer) and effect.name in host.deadlines:
-                averted[name_timer(effect.name)] += 1
-
-    simulation = replace(base.simulation, faults=(), operations=OPERATIONS_PER_CLIENT)
-    cluster = Cluster(replace(base, simulation=simulation, schedule=Schedule()), History())
-    cluster.simulator.before_effects = observe
-    run_guarded(cluster)
-
-    usual = {max(median_low(delays[name]), MIN_TIMEOUT_NS) for name in +averted or delays}
-    return tuple(sorted(usual)) or (MIN_TIMEOUT_NS,)
+                self.averted[name_timer(effect.name)] += 1

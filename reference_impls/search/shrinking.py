@@ -82,7 +82,7 @@ def _with_less_work(plan: Plan) -> Iterator[Plan]:
     simulation = plan.simulation
     clients = simulation.clients
     each = simulation.operations // clients
-    if clients > 1:
+    if clients > 1 and f"c{clients}" not in plan.schedule.processes:
         fewer = replace(simulation, clients=clients - 1, operations=each * (clients - 1))
         yield replace(plan, simulation=fewer)
     for number in sorted({1, each // 2, each * 3 // 4, each - 1}):

@@ -41,7 +41,6 @@ class Outcome:
     ----------
     violated: the first violated check, or an empty string.
     is_doubtful: whether a check had something to examine, but could not decide.
-    is_clean: whether faults struck, and all the checks that matter held.
     end_ns: when the run ended.
     """
 
@@ -51,7 +50,6 @@ class Outcome:
     end_ns: int
     violated: str = ""
     is_doubtful: bool = False
-    is_clean: bool = False
 
 
 @dataclass(frozen=True)
@@ -86,8 +84,7 @@ class Trials:
         coverage.held.update({one.check: int(one.verdict is Verdict.HOLDS) for one in results})
         if any(map(_is_alarming, results)):
             return self._confirm(outcome, cluster.simulator.steps)
-        is_clean = all(one or one.check == PROGRESS for one in results) or not plan.design.is_own
-        return replace(outcome, is_clean=is_clean and bool(coverage.faults))
+        return outcome
 
     def replay(self, plan: Plan) -> Cluster:
         """Runs a plan with full recording."""

@@ -98,10 +98,10 @@ class Job:
                 lambda text: say(f"searching {name}: {text}"),
             )
         result = judge(searched.trace, self.checks)
-        if searched.schedule:
-            _tell(searched.trace, result)
+        if gaps := searched.trace.run.unread:
+            _emit_labelled(("UNKNOWN", gap) for gap in gaps)
         elif result.exit_code:
-            _emit_labelled([("UNKNOWN", "; ".join(searched.trace.run.unread))])
+            _tell(searched.trace, result)
         else:
             _emit_labelled([("HOLDS", "no run was violated")])
         _emit_labelled(searched.report)

@@ -311,6 +311,8 @@ def _open_questions(
     steps = (f"answer the question in {_name_mapping(trace)}, and delete any line that asks it",)
     if run.marks.has_only_changes:  # State lines have no mapping.
         steps = ("correct that, and run the test again",)
+    elif run.seed is not None and run.protocol:  # Nor do simulated runs.
+        steps = ("search again, for longer or with other faults",)
     elif is_converted(trace):
         steps = ("analyze the original logs, or settle that and convert them again",)
     both = [question for question in run.unsure if question in run.unread]
