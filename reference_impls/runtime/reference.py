@@ -121,6 +121,8 @@ def list_struck(cluster: Cluster) -> list[Scripted]:
     """Returns the single faults that have had their turn, in order of time."""
     script = cluster.plan.schedule.script
     timed = [one for one in script if not one.after and one.step not in cluster.nemesis.owed]
+    if cluster.pace:
+        timed = [one for one in timed if one.at_ns < cluster.pace.faults_ns]
     return sorted([*timed, *cluster.anchors.struck], key=lambda entry: entry.at_ns)
 
 

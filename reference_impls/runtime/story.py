@@ -30,7 +30,7 @@ WORDING = {
 
 def tell_faults(struck: Sequence[Scripted]) -> list[str]:
     """Returns sentences such as "At 212 ms, n2 crashed for 5 ms, just after it sent Vote."."""
-    return [f"{_tell(entry)}." for entry in struck]
+    return [f"{_tell(entry)}." for entry in struck] or ["No fault struck."]
 
 
 def describe_kind(kind: StepKind) -> str:

@@ -11,5 +11,6 @@ A run is therefore just a schedule, which can be replayed, shrunk and saved.
     sharing.py    shares the runs among the cores
     coverage.py   what the runs have covered
     shrinking.py  drops faults, operations and time
+    mimic.py      repeats a run's faults in a new one, for shrinking
     searching.py  runs these steps
 """

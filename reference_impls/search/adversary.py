@@ -20,10 +20,13 @@ from reference_impls.runtime.crash_points import find_points
 from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.faults import DROP, FAULTS, FILTERS, HOLD, Step
 from reference_impls.runtime.schedule import Scripted
+from reference_impls.runtime.simulator import Envelope
 from reference_impls.runtime.steps import Anchor, StepKind
 from reference_impls.search.settings import RATES, round_time
 
 CRASHES = ("crash", "mid-step-crash", "disk-loss")
+INSTANT = ("pause", "clock-step", "clock-drift")
+"""These need no end."""
 WEIGHTS = {"partition": 4, "one-way-partition": 2, DROP: 2, HOLD: 4}
 """How often a run uses a fault, compared with the 1 of the others."""
 MAX_FAULTS = 60
@@ -67,7 +70,7 @@ class Adversary:
         faults = self.random.choices(others, weights, k=2) if others else []
         if self.crashes:
             crash = self.random.choice(self.crashes)
-            faults += [crash] * self.random.choice((0, 1, 2, 4) if others else (1,))
+            faults += [crash] * self.random.choice((0, 0, 1, 2, 4) if others else (1,))
         return faults
 
     def _on_step(self, anchor: Anchor, effects: Sequence[Effect]) -> None:
@@ -78,12 +81,17 @@ class Adversary:
         if name is None or len(self.cluster.anchors.struck) >= MAX_FAULTS:
             return
         for_ns = self._draw_duration(name)
-        if step := self._draw_step(name, anchor, effects, for_ns):
-            step = replace(step, drawn=False, anchored=True)
-            is_instant = name in ("pause", "clock-step", "clock-drift")
-            self.cluster.anchors.strike(
-                Scripted(0, name, step, 0 if is_instant else for_ns, anchor)
-            )
+        step = self._draw_step(name, anchor, effects, for_ns)
+        if step is None:
+            return
+        self.strike(name, step, 0 if name in INSTANT else for_ns, anchor)
+        if name == HOLD and not step.message and self.random.random() < 0.5:  # in both directions
+            self.strike(name, replace(step, groups=step.groups[::-1]), for_ns, anchor)
+
+    def strike(self, name: str, step: Step, for_ns: int, anchor: Anchor) -> None:
+        """Injects a fault at the step that is being performed."""
+        step = replace(step, drawn=False, anchored=True)
+        self.cluster.anchors.strike(Scripted(0, name, step, for_ns, anchor))
 
     def _draw_duration(self, name: str) -> int:
         """A fault is over at once, or lasts between a third of the timeout and five times it."""
@@ -104,7 +112,7 @@ class Adversary:
         if "groups" in FAULTS[name].needs:
             return self._draw_links(name, anchor, for_ns)
 
-        usual = FAULTS[name].draw(self.cluster.nemesis)[0]
+        usual = FAULTS[name].draw(replace(self.cluster.nemesis, random=self.random))[0]
         rate = usual.rate and round(usual.rate, 2)
         time_ns = round(usual.time_ns, -6)
         return Step(anchor.process, rate=rate, time_ns=time_ns)
@@ -112,11 +120,15 @@ class Adversary:
     def _draw_links(self, name: str, anchor: Anchor, for_ns: int) -> Step | None:
         random = self.random
         everyone = tuple(self.cluster.at_risk)
-        others = [other for other in everyone if other != anchor.process]
+        # Cutting off the sender of a message also catches the response to it.
+        cause = self.cluster.simulator.cause
+        sender = cause.sender if isinstance(cause, Envelope) else None
+        victim = sender if sender in everyone and random.random() < 0.5 else anchor.process
+        others = [other for other in everyone if other != victim]
         if not others:
             return None
         allies = random.sample(others, random.randrange(len(others)) * (random.random() < 0.25))
-        side = (anchor.process, *sorted(allies))
+        side = (victim, *sorted(allies))
         rest = tuple(other for other in others if other not in allies)
         if name in FILTERS and random.random() < 0.3:
             rest = (random.choice(rest),)
@@ -136,7 +148,7 @@ class Rare(Adversary):
     """Strikes after kinds of step that have been rare so far."""
 
     def prepare(self) -> None:
-        self.chance = self.random.choice((0.15, 0.4, 1))
+        self.chance = self.random.choice((0.25, 0.4, 0.8))
 
     def choose(self, anchor: Anchor) -> str | None:
         if self.random.random() < self.chance / self.seen[anchor.kind]:
@@ -148,7 +160,7 @@ class Ambush(Adversary):
     """Gives a few kinds of step a fault each, which strikes at the first several of them."""
 
     def prepare(self) -> None:
-        self.share = self.random.choice((0.1, 0.2, 0.4))
+        self.share = self.random.choice((0.15, 0.3, 0.5))
         self.traps: dict[StepKind, tuple[str, float]] = {}
 
     def choose(self, anchor: Anchor) -> str | None:
@@ -187,11 +199,10 @@ class Uneven(Adversary):
             if lag and other != anchor.process:
                 groups = (anchor.process,), (other,)
                 time_ns = round_time(lag * self.timeout_ns)
-                step = Step(groups=groups, time_ns=time_ns, drawn=False, anchored=True)
-                self.cluster.anchors.strike(Scripted(0, HOLD, step, 0, anchor))
+                self.strike(HOLD, Step(groups=groups, time_ns=time_ns), 0, anchor)
 
 
 def pick_strategy(number: int, allowed: Sequence[str]) -> type[Adversary]:
     """Returns the strategy of a search's run with this number. They take turns."""
-    strategies = (Rare, Ambush, Rare, Ambush, Uneven) if HOLD in allowed else (Rare, Ambush)
+    strategies = (Rare, Ambush) * 3 + (Uneven,) if HOLD in allowed else (Rare, Ambush)
     return strategies[number % len(strategies)]

@@ -25,8 +25,13 @@ from tracekit.protocols import Simulation
 
 MIN_TIMEOUT_NS = 20 * MILLISECOND
 """A shorter unit would be lost in the network's own delays."""
-OPERATIONS_PER_CLIENT = 20
-RATES = {"loss": (0, 0, 0.05, 0.3), "duplication": (0, 0, 0.1), "reordering": (0, 0, 0.2, 0.8)}
+MAX_SEED = 1_000_000
+OPERATIONS_PER_CLIENT = 40
+RATES = {
+    "loss": (0, 0, 0, 0, 0, 0.05, 0.05, 0.3),
+    "duplication": (0, 0, 0.1),
+    "reordering": (0, 0, 0, 0, 0, 0.2, 0.2, 0.8),
+}
 """The faults that last for a whole run, each with the rates to choose from."""
 
 
@@ -61,19 +66,19 @@ class Space:
         given = self.base.simulation
         clients = given.clients
         if clients == Simulation.clients:
-            clients = random.choice((1, 2, 2, 3, 3))
+            clients = random.choice((2, 3, 3, 5))
         operations = given.operations
         if operations == Simulation.operations:
             operations = clients * OPERATIONS_PER_CLIENT
-        seed = random.randrange(1_000_000)
+        seed = random.randrange(MAX_SEED)
         simulation = replace(given, seed=seed, faults=None, clients=clients, operations=operations)
 
         pace = Pace(
-            faults_ns=round_time(timeout_ns * random.choice((5, 10, 15))),
+            faults_ns=round_time(timeout_ns * random.choice((8, 15, 25))),
             calm_ns=self.calm_ns,
-            think_ns=round_time(timeout_ns * random.choice((0.3, 1, 2.5))),
+            think_ns=round_time(timeout_ns * random.choice((0.2, 0.5, 1.5))),
             patience_ns=round_time(2 * self.latency_ns + timeout_ns * random.choice((0.2, 1, 2.5))),
-            keys=random.choice((1, 2)),
+            keys=random.choice((1, 2, 8, 8)),
             claims_progress=self.base.design.claims_progress,
         )
         rates = {name: random.choice(RATES[name]) for name in RATES if name in self.faults}
@@ -106,7 +111,7 @@ class _Timing:
         self.averted: Counter[str] = Counter()
         self.invoked: dict[str, int] = {}
         self.latencies: list[int] = []
-        simulation = replace(base.simulation, faults=(), operations=OPERATIONS_PER_CLIENT)
+        simulation = replace(base.simulation, faults=(), operations=20)
         self.cluster = Cluster(replace(base, simulation=simulation, schedule=Schedule()), History())
         self.cluster.simulator.before_effects = self._observe
         run_guarded(self.cluster)

@@ -23,7 +23,7 @@ from tracekit.trace.trace import Trace
 
 ABOUT_CALLS = ("consistency", "session", "isolation", "own", PROGRESS)
 """The families of checks that need no messages."""
-LONGER_CALM = 10
+LONGER_CALM = 6
 """A run that seems stuck gets this many times as long to recover, in case its nodes back off."""
 
 # The usual times in seconds, on two cores.
@@ -51,13 +51,22 @@ class Outcome:
     violated: str = ""
     is_doubtful: bool = False
 
+    @property
+    def size(self) -> int:
+        """The number of faults."""
+        return len(self.schedule.script)
+
 
 @dataclass(frozen=True)
 class Trials:
-    """Runs variants of one plan for one search."""
+    """Runs variants of one plan for one search.
+
+    wanted: the only check that matters, while its violation is shrunk. Nothing is confirmed then.
+    """
 
     base: Plan
     request: Search
+    wanted: str = ""
 
     def plan(self, outcome: Outcome) -> Plan:
         """Returns the plan that repeats a run."""
@@ -67,7 +76,8 @@ class Trials:
         """Runs a plan, and confirms what it finds. `prepare` may add an adversary."""
         claims = plan.design.claims
         is_history = all(family_of(claim) in ABOUT_CALLS for claim in claims)
-        cluster = Cluster(plan, History() if is_history and not self.request.reads_all else None)
+        is_lean = self.wanted == CHECK or (is_history and not self.request.reads_all)
+        cluster = Cluster(plan, History() if is_lean else None)
         prepare(cluster)
         run_guarded(cluster)
 
@@ -76,12 +86,17 @@ class Trials:
         outcome = Outcome(plan.simulation, schedule, coverage, cluster.simulator.now)
         if cluster.watch.is_violated:
             return replace(outcome, violated=CHECK)
+        if self.wanted == CHECK:
+            return outcome
 
         trace = trace_of(cluster)
         results = self._judge(trace, trace.run.claims or (), coverage)
         coverage.calls = int(trace.is_kind(Kind.INVOKE).sum())
         coverage.succeeded = int(trace.is_kind(Kind.OK).sum())
         coverage.held.update({one.check: int(one.verdict is Verdict.HOLDS) for one in results})
+        if self.wanted:
+            is_found = any(one.check == self.wanted and one.violations for one in results)
+            return replace(outcome, violated=self.wanted if is_found else "")
         if any(map(_is_alarming, results)):
             return self._confirm(outcome, cluster.simulator.steps)
         return outcome
