@@ -5,27 +5,37 @@ would be rebuilt entry by entry. What cannot change is shared instead.
 """
 
 import dataclasses
+from collections.abc import Iterable
 from copy import copy, deepcopy
+from functools import lru_cache
+from typing import Any
 
 ATOMS = frozenset({int, str, float, bool, bytes, type(None)})
 
 
 def copy_value[T](value: T) -> T:
     """Returns a deep copy, which shares the parts that are immutable."""
-    if _is_immutable(value):
+    if type(value) in ATOMS or _are_immutable((value,)):
         return value
-    parts = value.items() if isinstance(value, dict) else value
-    if type(value) in (list, set, dict) and all(map(_is_immutable, parts)):  # type: ignore[call-overload]  # these can be iterated
-        return copy(value)
+    if type(value) is dict:
+        return copy(value) if _are_immutable(value.items()) else deepcopy(value)
+    if type(value) is list or type(value) is set:
+        return copy(value) if _are_immutable(value) else deepcopy(value)
     return deepcopy(value)
 
 
-def _is_immutable(value: object) -> bool:
-    if type(value) in ATOMS:
-        return True
-    if isinstance(value, tuple | frozenset):
-        return ATOMS.issuperset(map(type, value)) or all(map(_is_immutable, value))
-    options = getattr(value, "__dataclass_params__", None)
-    if options is None or not options.frozen or not dataclasses.is_dataclass(value):
+def _are_immutable(values: Iterable[Any]) -> bool:
+    try:
+        return all(map(_is_immutable, values))
+    except TypeError:  # The cache refuses what has no hash, and that is mutable.
         return False
-    return all(_is_immutable(getattr(value, field.name)) for field in dataclasses.fields(value))
+
+
+@lru_cache(maxsize=2048)
+def _is_immutable(value: Any) -> bool:
+    """Having a hash is not enough, since a plain object has one. The cache spares a log's entries."""
+    if isinstance(value, tuple | frozenset):
+        return ATOMS.issuperset(map(type, value)) or _are_immutable(value)
+    if dataclasses.is_dataclass(value) and type(value).__dataclass_params__.frozen:  # type: ignore[union-attr]  # every dataclass has it
+        return _are_immutable(getattr(value, field.name) for field in dataclasses.fields(value))
+    return type(value) in ATOMS

@@ -6,27 +6,23 @@ a heartbeat. The other nodes move up by as many places.
 
 from collections.abc import Sequence
 from dataclasses import replace
-from random import Random
 
 from reference_impls.runtime.cluster import Cluster
 from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.schedule import Scripted
 from reference_impls.runtime.steps import Anchor
 
-SLACK = 0.2
-"""By which share of a timeout a fault may come early."""
-
 
 class Mimic:
-    """Strikes at the same kinds of step and about the same intervals, but starts earlier."""
+    """Strikes at the first step of the same kind, once a fault is due.
 
-    def __init__(
-        self, cluster: Cluster, faults: Sequence[Scripted], timeout_ns: int, random: Random
-    ) -> None:
+    earlier_ns: how much earlier than in their own run the faults are due.
+    """
+
+    def __init__(self, cluster: Cluster, faults: Sequence[Scripted], earlier_ns: int) -> None:
         self.cluster = cluster
         self.pending = [entry for entry in faults if entry.after]
-        first_ns = min((entry.at_ns for entry in self.pending), default=0)
-        self.earlier_ns = first_ns * random.random() + SLACK * timeout_ns
+        self.earlier_ns = earlier_ns
         cluster.anchors.listener = self._on_step
 
     def _on_step(self, anchor: Anchor, effects: Sequence[Effect]) -> None:

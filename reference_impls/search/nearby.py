@@ -42,14 +42,17 @@ def vary(given: Plan, fresh: Plan, random: Random) -> Plan:
     return replace(given, simulation=simulation, schedule=schedule)
 
 
-def _shift(entry: Scripted, random: Random) -> Scripted:
-    """Makes a fault up to twice as long or as short, and moves it to a neighboring step."""
-    factor = 2 ** random.uniform(-1, 1)
+def lengthen(entry: Scripted, factor: float) -> Scripted:
+    """Returns a fault that lasts this many times as long."""
     step = entry.step
     if entry.fault in ("pause", HOLD):
         step = replace(step, time_ns=round_time(step.time_ns * factor))
+    return replace(entry, step=step, for_ns=entry.for_ns and round_time(entry.for_ns * factor))
+
+
+def _shift(entry: Scripted, random: Random) -> Scripted:
+    """Makes a fault up to twice as long or as short, and moves it to a neighboring step."""
     after = entry.after
     if after:
         after = after._replace(number=max(1, after.number + random.randint(-1, 1)))
-    for_ns = entry.for_ns and round_time(entry.for_ns * factor)
-    return replace(entry, step=step, after=after, for_ns=for_ns)
+    return replace(lengthen(entry, 2 ** random.uniform(-1, 1)), after=after)

@@ -29,12 +29,6 @@ from tracekit.errors import TracekitError
 from tracekit.protocols import Search, Searched, Simulation
 from tracekit.trace.run import PROGRESS
 
-SHORT_ENOUGH = 5
-"""If more faults than this are left, the search looks for a find that shrinks better."""
-MAX_FINDS = 4
-MORE_WORK_S = 6
-"""How long it looks for each further find."""
-
 
 def search(design: Design, simulation: Simulation, request: Search) -> Searched:
     """Returns a shrunk violation, or else a run that has the verdict of the whole search.
@@ -58,7 +52,6 @@ class _Searcher:
     ----------
     asked: the simulation as the user gave it, whose seed is that of the search.
     best: the run that says the most so far.
-    shrunk_from: how many faults that run had when it was found.
     """
 
     def __init__(self, space: Space, trials: Trials, asked: Simulation) -> None:
@@ -68,69 +61,49 @@ class _Searcher:
         self.request = trials.request
         self.coverage = Coverage()
         self.best: Outcome | None = None
-        self.shrunk_from = 0
 
     def run(self) -> Searched:
         """Searches and shrinks. After Ctrl-C, it concludes from what it has."""
         is_interrupted = True
         with suppress(KeyboardInterrupt):
-            if found := self._find(self.request.seconds):
-                self._settle_on_shortest(found)
+            self._find()
             is_interrupted = False
         if self.best is None:
             raise KeyboardInterrupt
+        if self.best.violated:
+            return self._shrink(self.best)
 
         coverage = self.coverage
-        if self.best.violated:
-            effort = f"{count(coverage.runs, 'run')} with {count(coverage.steps, 'step')}"
-            if self.best.size < self.shrunk_from:
-                effort += f"; shrunk from {count(self.shrunk_from, 'fault')} to {self.best.size}"
-            return self._conclude(self.best, [("TRIED", effort)], None)
         gap = coverage.find_gap(self.space.base.design.claims)
         if is_interrupted:
             gap = "the search was interrupted"
         return self._conclude(self.best, list(coverage.describe()), gap)
 
-    def _find(self, seconds: float) -> Outcome | None:
-        """Tries further runs for this long, and returns the first that is violated."""
+    def _find(self) -> None:
+        """Tries runs until one is violated, or the work is done."""
         coverage = self.coverage
-        first = coverage.runs
-        end_s = coverage.work_s + seconds
-        with computing(lambda number: self._try_run(first + number), sys.maxsize) as outcomes:
+        with computing(self._try_run, sys.maxsize) as outcomes:
             for outcome in outcomes:
                 coverage.add(outcome.coverage)
-                if not (self.best and self.best.violated):
-                    self.best = max(self.best or outcome, outcome, key=_rank)
-                if outcome.violated:
-                    return outcome
-                if coverage.work_s >= end_s:
-                    break
+                self.best = max(self.best or outcome, outcome, key=_rank)
+                if outcome.violated or coverage.work_s >= self.request.seconds:
+                    return
                 self.request.say(
-                    f"{coverage.work_s / end_s:.0%}, "
+                    f"{coverage.work_s / self.request.seconds:.0%}, "
                     f"{count(coverage.runs, 'run')}, {count(coverage.faults.total(), 'fault')}"
                 )
-        return None
 
-    def _settle_on_shortest(self, first: Outcome) -> None:
-        self._shrink(first)
-        for _ in range(MAX_FINDS - 1):
-            assert self.best
-            found = self._find(MORE_WORK_S) if self.best.size > SHORT_ENOUGH else None
-            if found is None:
-                return
-            self._shrink(found)
-
-    def _shrink(self, found: Outcome) -> None:
-        """Shrinks a find, and keeps it if it is the shortest so far, even after Ctrl-C."""
-        assert self.best
+    def _shrink(self, found: Outcome) -> Searched:
         shrinker = Shrinker(self.trials, found, self.space)
-        try:
+        with suppress(KeyboardInterrupt):
             shrinker.run()
-        finally:
-            shrunk = self.trials.run(self.trials.plan(shrinker.best))
-            if shrunk.violated and (found is self.best or shrunk.size < self.best.size):
-                self.best = shrunk
-                self.shrunk_from = found.size
+        shrunk = self.trials.run(self.trials.plan(shrinker.best))
+        best = shrunk if shrunk.violated else found
+
+        effort = f"{count(self.coverage.runs, 'run')} with {count(self.coverage.steps, 'step')}"
+        if best.size < found.size:
+            effort += f"; shrunk from {count(found.size, 'fault')} to {best.size}"
+        return self._conclude(best, [("TRIED", effort)], None)
 
     def _try_run(self, number: int) -> Outcome:
         space = self.space

@@ -4,25 +4,38 @@ It first drops half of the faults, then a quarter, and so on down to single ones
 debugging (Zeller and Hildebrandt 2002). That soon gets stuck, because dropping an early fault shifts
 everything after it: another node may lead, and the later faults then miss. So it also tries a few
 of the faults in new runs, on whichever nodes play the same parts there (`mimic.py`).
+If many faults remain, it is often quicker to find the bug again in a shorter run.
 """
 
-from collections.abc import Callable, Iterator
+import sys
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from random import Random
 
 from reference_impls.runtime.plan import Plan
+from reference_impls.runtime.schedule import Scripted
 from reference_impls.runtime.watch import CHECK
+from reference_impls.search.adversary import pick_strategy
 from reference_impls.search.mimic import Mimic
+from reference_impls.search.nearby import lengthen
 from reference_impls.search.settings import MAX_SEED, Space, round_time
 from reference_impls.search.sharing import computing
 from reference_impls.search.trials import Outcome, Trials
 from tracekit.base.words import count
 
-MAX_WORK_S = 6
 FEW_FAULTS = 3
 """With no more faults than this, new runs are not worth the wait."""
-MAX_NEW_RUNS = 300
-"""Shrinking ends once this many new runs in a row have not helped."""
+MANY_FAULTS = 5
+WORK_S = 4
+MAX_WORK_S = 16
+"""The work for shrinking, and for as long as more than `MANY_FAULTS` are left."""
+SHORT_RUN = 8
+"""The length, in timeouts, of a run that looks for a smaller find."""
+MAX_STRETCH = 14
+"""A new run repeats at most this many faults."""
+MAX_LEAD = 3
+SLACK = 0.2
+"""In timeouts: how long a new run goes before its first fault, and how early a fault may come."""
 
 
 class Shrinker:
@@ -41,11 +54,14 @@ class Shrinker:
     def run(self) -> None:
         """Shrinks until nothing helps, or the work is used up."""
         self._drop_faults()
-        while self.best.size > FEW_FAULTS and self._try_new_runs():
-            self._drop_faults()
-        self.work_s = min(self.work_s, 0.8 * MAX_WORK_S)  # Some work is always left for this.
+        while self.best.size > FEW_FAULTS and self._has_work_left():
+            self._try_new_runs()
+        self.work_s = 0
         while self._try_plans(list(_with_less_work(self._plan()))):
             self._drop_faults()
+
+    def _has_work_left(self) -> bool:
+        return self.work_s < (MAX_WORK_S if self.best.size > MANY_FAULTS else WORK_S)
 
     def _plan(self) -> Plan:
         """Returns the plan of the best run. A broken invariant needs little time after it."""
@@ -64,47 +80,76 @@ class Shrinker:
     def _try_plans(self, plans: list[Plan]) -> bool:
         return self._take_first(lambda number: self.trials.run(plans[number]), len(plans))
 
-    def _try_new_runs(self) -> bool:
-        plan = self._plan()
-        script = plan.schedule.script
-        timeout_ns = max(self.space.timeouts)
+    def _try_new_runs(self) -> None:
+        """Finds the violation in a new run, and keeps that if it shrinks to fewer faults."""
         first_seed = self.random.randrange(MAX_SEED)
+        earlier = self.best
 
         def run(number: int) -> Outcome:
-            random = Random(first_seed + number)
-            kept = _pick_fewer(len(script), random)
-            faults = [script[position] for position in kept]
-            fresh = replace(
-                plan,
-                simulation=replace(plan.simulation, seed=first_seed + number),
-                schedule=replace(plan.schedule, script=tuple(f for f in faults if not f.after)),
-            )
-            return self.trials.run(
-                fresh, lambda cluster: Mimic(cluster, faults, timeout_ns, random)
-            )
+            starts_over = earlier.size > MANY_FAULTS and number % 2
+            return (self._search_anew if starts_over else self._mimic)(first_seed + number)
 
-        return self._take_first(run, MAX_NEW_RUNS)
+        try:
+            if self._take_first(run, sys.maxsize):
+                self._drop_faults()
+        finally:
+            self.best = min(self.best, earlier, key=lambda outcome: outcome.size)
+
+    def _search_anew(self, seed: int) -> Outcome:
+        """Searches a very short run, with only the kinds of fault that have proved useful."""
+        random = Random(seed)
+        timeout_ns = random.choice(self.space.timeouts)
+        names = tuple(dict.fromkeys(entry.fault for entry in self.best.schedule.script))
+        plan = replace(self.space, faults=names).draw_plan(random, timeout_ns)
+        plan = _with_pace(plan, faults_ns=round_time(SHORT_RUN * timeout_ns))
+        strategy = pick_strategy(seed, names)
+        return self.trials.run(plan, lambda cluster: strategy(cluster, names, timeout_ns, random))
+
+    def _mimic(self, seed: int) -> Outcome:
+        """Runs some of the faults with another seed, and without the quiet time before them."""
+        random = Random(seed)
+        plan = self._plan()
+        # A longer fault may do the work of two.
+        factors = random.choice(((1,), (1, 1, 2, 4)))
+        faults = [
+            lengthen(entry, random.choice(factors))
+            for entry in _pick_fewer(plan.schedule.script, random)
+        ]
+        timeout_ns = max(self.space.timeouts)
+        first_ns = min((entry.at_ns for entry in faults if entry.after), default=0)
+        skipped_ns = max(0, first_ns - round_time(MAX_LEAD * timeout_ns * random.random()))
+
+        throughout = tuple(entry for entry in faults if not entry.after)
+        fresh = replace(
+            plan,
+            simulation=replace(plan.simulation, seed=seed),
+            schedule=replace(plan.schedule, script=throughout),
+        )
+        fresh = _with_pace(fresh, faults_ns=round_time(plan.schedule.length_ns - skipped_ns))
+        earlier_ns = skipped_ns + int(SLACK * timeout_ns)
+        return self.trials.run(fresh, lambda cluster: Mimic(cluster, faults, earlier_ns))
 
     def _take_first(self, run: Callable[[int], Outcome], total: int) -> bool:
         """Takes the first candidate that is still violated, and returns whether there was one."""
         self.trials.request.say(f"shrinking, {count(self.best.size, 'fault')} left")
-        with computing(run, total if self.work_s < MAX_WORK_S else 0) as outcomes:
+        with computing(run, total if self._has_work_left() else 0) as outcomes:
             for outcome in outcomes:
                 self.work_s += outcome.coverage.work_s
                 if outcome.violated == self.best.violated:
                     self.best = outcome
                     return True
-                if self.work_s >= MAX_WORK_S:
+                if not self._has_work_left():
                     break
         return False
 
 
-def _pick_fewer(total: int, random: Random) -> list[int]:
-    """Returns the positions of some of the faults, with at least one left out."""
-    first = random.choice((0, random.randrange(total - 2)))
-    positions = range(first, total)
-    left_out = random.randint(0 if first else 1, max(1, len(positions) // 4))
-    return sorted(random.sample(positions, len(positions) - left_out))
+def _pick_fewer(faults: Sequence[Scripted], random: Random) -> list[Scripted]:
+    """Returns a stretch of the faults, often the last ones, with a few left out."""
+    length = random.randint(FEW_FAULTS, min(len(faults), MAX_STRETCH))
+    end = random.choice((len(faults), random.randint(length, len(faults))))
+    left_out = random.randint(length == len(faults), max(1, length // 4))
+    positions = random.sample(range(end - length, end), length - left_out)
+    return [faults[position] for position in sorted(positions)]
 
 
 def _without_faults(plan: Plan, size: int) -> Iterator[Plan]:
