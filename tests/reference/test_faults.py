@@ -43,8 +43,7 @@ def test_the_nemesis_leaves_a_majority_up_and_ends_with_everything_healed() -> N
         if cluster.simulator.now < 20 * SECOND:
             cluster.later(MILLISECOND, look)
         else:
-            cluster.heal()
-            cluster.end(SECOND)
+            cluster.heal(lambda: cluster.end(SECOND))
 
     cluster.later(1, look)
     cluster.workload.begin = lambda stage: None  # type: ignore[method-assign]  # no clients end this run

@@ -11,7 +11,8 @@ from click.shell_completion import ShellComplete
 
 import reference_impls.own
 import tracekit
-from reference_impls.own import Node, Raft, mistakes
+from reference_impls.own import Node, Raft
+from reference_impls.runtime import mistakes
 from tests.reference import own_nodes as own
 from tests.support.commands import run_here
 from tests.support.manual import BLOCK, ROOT
@@ -216,7 +217,9 @@ def test_a_mistake_names_its_line_node_step_and_seed(statement, words):
     ("old", "new", "options", "words"),
     [
         ("", "", "--transport tcp", "runs only in the simulator"),
-        ("claims", "claim", "", "claims nothing"),
+        ("claims", "promises", "", "claims nothing"),
+        ("claims", "claim", "", "did you mean: claims"),
+        ("tolerates", "tolerate", "", "Ring.tolerate has no effect"),
         ("lock.mutual-exclusion", "lock.mutual", "", "Ring.claims"),
         ('"loss"', '"los"', "", "did you mean: loss"),
         ("Ring(Node)", "Ring", "", "has no protocol"),

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from reference_impls.catalogue import protocols
-from reference_impls.runtime.schedule import schedule_of
+from reference_impls.runtime.reference import schedule_of
 from tracekit.errors import TracekitError
 from tracekit.protocols import Simulation
 from tracekit.protocols import protocols as installed

@@ -15,11 +15,12 @@ from pathlib import Path
 import pytest
 
 from reference_impls.catalogue import designs, protocols
+from reference_impls.offer import protocol_of
 from reference_impls.runtime.effects import Effect, Note, Persist, SetTimer
 from reference_impls.runtime.faults import FAULTS, Ambush
 from reference_impls.runtime.plan import Bug, by_name
 from reference_impls.runtime.process import Stable
-from reference_impls.runtime.reference import RUNTIMES, plan_of, protocol_of, simulate
+from reference_impls.runtime.reference import RUNTIMES, plan_of, simulate
 from reference_impls.runtime.schedule import Schedule
 from reference_impls.runtime.tcp import processes, run
 from reference_impls.runtime.world import Stage
@@ -220,8 +221,7 @@ class Ticking:
         stage.later(500_000_000, self.over)
 
     def over(self) -> None:
-        self.stage.heal()
-        self.stage.end(100_000_000)
+        self.stage.heal(lambda: self.stage.end(100_000_000))
 
     def completed(self, operations: int) -> None: ...
 
