@@ -118,7 +118,7 @@ def test_only_simulating_runs_the_file():
     Path("ring.py").write_text("open('ran', 'w')")
     assert run("analyze bug.parquet --report bug.html").returncode == 1
     assert run("shrink bug.parquet -o small.jsonl").returncode == 0
-    assert "sends Token(hops=1) to n1" in run("show bug.parquet --around n1:1").stdout
+    assert "sends Token(hops=1) to n2" in run("show bug.parquet --around n1:1").stdout
     ShellComplete(tracekit_command, {}, "tracekit", "").get_completions(
         ["simulate", "ring.py"], "-"
     )
@@ -208,7 +208,7 @@ def test_a_mistake_names_its_line_node_step_and_seed(statement, words):
     Path("ring.py").write_text(source)
     done = run("simulate ring.py --seed 4 --faults none -o run.parquet")
     assert done.returncode == 2 and words in done.stderr and "reference_impls" not in done.stderr
-    assert "seed 4, step 4, while n1 was handling Token from n1" in done.stderr
+    assert "seed 4, step 5, while n2 was handling Token from n1" in done.stderr
     assert f"line 20, in on_message:  {statement}" in done.stderr
 
 

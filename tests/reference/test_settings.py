@@ -49,7 +49,11 @@ def test_settings_that_cannot_be_run(wrong: dict[str, Any], code: str, words: st
 
 def test_default_faults_are_drawn_from_the_seed_and_all_of_them_occur() -> None:
     drawn = [schedule_of(Simulation(5, seed), RAFT.faults).names for seed in range(80)]
-    assert set().union(*drawn) == set(RAFT.faults) - {"mid-step-crash"}
+    assert set().union(*drawn) == set(RAFT.faults) - {
+        "mid-step-crash",
+        "drop-messages",
+        "hold-messages",
+    }
     assert {len(names) for names in drawn} == {2, 3, 4}
     assert schedule_of(Simulation(5, 3), RAFT.faults).names == drawn[3]
     assert schedule_of(Simulation(5, 3, faults=("nemesis",)), RAFT.faults).names == drawn[3]

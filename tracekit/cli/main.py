@@ -41,6 +41,7 @@ HELPERS = {
     "output",
     "pointers",
     "reading_options",
+    "simulate_runs",
     "text",
     "unchecked",
 }

@@ -135,7 +135,7 @@ class Job:
 
 def _remark_on(trace: Trace) -> None:
     if trace.run.quiescent is False and STORY not in trace.run.other:
-        emit("the run does not end by itself, so it was cut off; --operations makes it longer")
+        emit("the run does not end by itself, so it was cut off; --operations sets its length")
     if unstruck := trace.run.other.get(UNSTRUCK):
         emit(f"{count(len(unstruck), 'fault')} never struck: {listed(sorted(set(unstruck)))}")
 
