@@ -25,6 +25,8 @@ from tests.support.commands import run_here
 from tracekit import TracekitError
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
+HANDLER = "def on_message(self, sender, token):"
+REPAIRED = RING.replace(HANDLER, f"{HANDLER}\n        if token.hops <= self.hops: return")
 
 
 def run(line):
@@ -186,8 +188,7 @@ def test_a_node_that_crashed_within_a_step_is_not_shown_to_the_invariant():
     ],
 )
 def test_a_failing_handler_is_a_violation(statement, options, anomaly, brief_shrinking):
-    handler = "def on_message(self, sender, token):"
-    Path("ring.py").write_text(RING.replace(handler, f"{handler}\n        {statement}"))
+    Path("ring.py").write_text(RING.replace(HANDLER, f"{HANDLER}\n        {statement}"))
     assert run(f"simulate ring.py {options} -o bug.parquet").returncode == 1
     (violation,) = tracekit.analyze("bug.parquet")["own.invariant"].violations
     assert violation.anomaly == anomaly and "ring.py:20" in violation.summary
@@ -203,9 +204,7 @@ def test_a_replay_that_passes_proves_no_repair():
     )
     assert run("simulate ring.py --faults bug.toml").returncode == 1
 
-    handler = "def on_message(self, sender, token):"
-    guard = "\n        if token.hops <= self.hops:\n            return"
-    Path("ring.py").write_text(RING.replace(handler, handler + guard))
+    Path("ring.py").write_text(REPAIRED)
     replayed = run("simulate ring.py --faults bug.toml")
     assert replayed.returncode == 0 and "proves no repair" in replayed.stdout
     assert "tracekit simulate ring.py --faults bug.toml --search 5s" in replayed.stdout
@@ -223,7 +222,7 @@ def test_a_search_without_faults_or_evidence_is_unknown():
 
 @pytest.mark.slow
 def test_a_search_stays_within_the_tolerated_faults():
-    Path("ring.py").write_text(RING.replace('"loss", "pause"', '"clock-step"'))
+    Path("ring.py").write_text(REPAIRED.replace('"loss", "pause"', '"clock-step"'))
     faults = run("simulate ring.py --search 0.3s").stdout.split("FAULTS")[1].split("\n")[0]
     assert faults.split()[1:] == ["clock-step"]
 
@@ -272,9 +271,8 @@ def test_shared_state_is_named():
 @pytest.mark.skipif(sys.platform != "linux", reason="it looks for forked workers")
 def test_ctrl_c_says_what_was_covered():
     marker = "        open(f'ran-{__import__(\"os\").getpid()}', 'w').close()\n"
-    source = RING.replace('"loss", "pause"', '"clock-step"')
     Path("ring.py").write_text(
-        source.replace("        self.hops = 0\n", f"{marker}        self.hops = 0\n")
+        REPAIRED.replace("        self.hops = 0\n", f"{marker}        self.hops = 0\n")
     )
     command = [sys.executable, "-m", "tracekit", "simulate", "ring.py", "--search", "1h"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as search:
@@ -290,7 +288,9 @@ def test_a_late_fault_still_strikes():
     Path("late.toml").write_text(
         '[[fault]]\nat = "9s"\nfault = "crash"\nprocess = "n3"\nfor = "1s"\n'
     )
-    assert list_violated(tracekit.simulate(Forgetful, faults="late.toml")) == {"own.invariant"}
+    rows = tracekit.simulate(Voter, faults="late.toml").to_pandas()
+    turns = rows[rows["kind"].isin(["crash", "restart"])]["true_time_ns"]
+    assert turns.tolist() == [9 * 10**9, 10 * 10**9] and rows["true_time_ns"].max() > 10**10
 
 
 @pytest.mark.sweep(quick=1, slow=3)
