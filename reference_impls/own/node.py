@@ -101,7 +101,9 @@ class Node(Declared):
         domain = event.partition(".")[0]
         vocabulary = find_vocabulary(domain)
         if vocabulary is None or domain == "own":  # Only the simulator records violations.
-            self._effects.append(Note(_as_record(fields), event))
+            # Without None, the field's previous value would pass for the node's state.
+            texts = {RECORD_KEY + name: str(value) for name, value in fields.items()}
+            self._effects.append(Note(texts, event))
             return
         columns = {f"{domain}.{name}": copy_value(value) for name, value in fields.items()}
         known = [*vocabulary.events, *(field.name for field in vocabulary.fields)]

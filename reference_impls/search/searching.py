@@ -134,7 +134,8 @@ class _Searcher:
         faults = self.asked.faults and tuple(map(redact_path, self.asked.faults))
         option = "--search", f"{self.request.seconds:g}s"
         again = command(design, replace(self.asked, faults=faults), plan.bug, *option)
-        run = replace(trace.run, command=again, unread=(gap,) if gap else ())
+        other = {**trace.run.other, "search": [f"{label} {text}" for label, text in report]}
+        run = replace(trace.run, command=again, unread=(gap,) if gap else (), other=other)
         schedule = (
             format_schedule(plan.schedule, plan.simulation)
             if chosen.is_doubtful or chosen.violated

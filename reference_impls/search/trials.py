@@ -61,7 +61,7 @@ class Outcome:
 class Trials:
     """Runs variants of one plan for one search.
 
-    wanted: the only check that matters, while its violation is shrunk. Nothing is confirmed then.
+    wanted: the only check that matters, while its violation is shrunk. Nothing is replayed in full then.
     """
 
     base: Plan
@@ -74,6 +74,14 @@ class Trials:
 
     def run(self, plan: Plan, prepare: Callable[[Cluster], object] = lambda _: None) -> Outcome:
         """Runs a plan, and confirms what it finds. `prepare` may add an adversary."""
+        outcome = self._run_once(plan, prepare)
+        if self.wanted == outcome.violated == PROGRESS:
+            longer = self._run_once(self.plan(_with_longer_calm(outcome)), lambda _: None)
+            outcome.coverage.work_s += longer.coverage.work_s
+            return replace(outcome, violated=longer.violated)
+        return outcome
+
+    def _run_once(self, plan: Plan, prepare: Callable[[Cluster], object]) -> Outcome:
         claims = plan.design.claims
         is_history = all(family_of(claim) in ABOUT_CALLS for claim in claims)
         is_lean = self.wanted == CHECK or (is_history and not self.request.reads_all)

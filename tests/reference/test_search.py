@@ -362,3 +362,45 @@ after = { process = "n1", cause = "start" }
     Path("plan.toml").write_text(text.replace(old, new))
     done = run("simulate abd --faults plan.toml")
     assert done.returncode == 2 and words in done.stderr
+
+
+class Arbitrated(Node):
+    """n1 grants a lock to one node after another, and nothing is ever sent twice."""
+
+    claims = "lock.mutual-exclusion"
+
+    def on_start(self):
+        self.waiting = []
+        self.record("lock.request")
+        self.send("n1", Vote("ask"))
+
+    def on_message(self, sender, message):
+        if message.candidate == "grant":
+            self.record("lock.grant")
+            self.record("lock.release")
+            self.send("n1", Vote("free"))
+            return
+        is_free = not self.waiting or message.candidate == "free"
+        self.waiting = [*self.waiting, sender] if message.candidate == "ask" else self.waiting[1:]
+        if is_free and self.waiting:
+            self.send(self.waiting[0], Vote("grant"))
+
+
+@pytest.mark.slow
+def test_a_silent_deadlock_violates_progress(brief_shrinking):
+    tracekit.assert_holds(tracekit.simulate(Arbitrated, search="0.3s"))
+    assert list_violated(tracekit.simulate(Arbitrated, search="2s", faults="loss")) == {"progress"}
+
+
+@pytest.mark.parametrize("first", ["n1", 7])
+def test_a_field_that_is_recorded_as_none_loses_its_value(first):
+    class Resigning(Voter):
+        def on_start(self):
+            self.has_won = False
+            self.record("state", leader=first, term=1)
+            self.record("state", leader=None, term=2)
+
+    trace = tracekit.simulate(Resigning, faults="none")
+    for state, code in (f"== {first!r}", 0), ("!= None", 0), ("== None", 1):
+        never = f'term["n1"] == 2 and leader["n1"] {state}'
+        assert tracekit.analyze(trace, never=never).exit_code == code

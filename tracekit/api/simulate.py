@@ -54,7 +54,7 @@ def simulate(
     runs: try up to this many consecutive seeds, and return the first run that does not hold, or
         else the last one.
     search: search for about this long, as in ``"30s"``, and return a shrunk violation, or else a
-        run that has the search's verdict.
+        run that has the search's verdict. Its ``run.other["search"]`` says what was tried.
     output: also write the trace to this Parquet file, and a search's schedule beside it.
     progress: called with the number of a run's operations that are done, and their total.
     settings: the protocol's own options, such as Raft's ``reads="lease"``, and those

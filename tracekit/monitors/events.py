@@ -199,6 +199,7 @@ class EventTable:
         parsed = [decoded(text) if text and LITERAL.fullmatch(text) else text for text in texts]
         if self.trace.run.marks.is_own_protocol:
             parsed = [parse_own_value(one) if isinstance(one, str) else one for one in parsed]
+            parsed = [None if one == "None" else one for one in parsed]
         return _either(values, parsed)
 
     def _full_name(self, field: str) -> str:

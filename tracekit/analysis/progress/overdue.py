@@ -22,7 +22,7 @@ from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.base.arrays import Int64, combine_codes, concat, factorize, isin, order_by, unique
-from tracekit.base.immutable import immutable
+from tracekit.base.immutable import amend, immutable
 from tracekit.checks.rules.work import MIN_RETRIES, MIN_WAIT_NS, OPEN, Wait, Work, chronology_of
 
 MIN_ROUNDS = 10
@@ -147,10 +147,14 @@ class _Judge:
         if log is None:
             return None
         undisturbed = self._skip_repairs(since, owner)
-        if not (with_short or self.work.may_deadlock) and self._is_recent(log, since):
+        run = self.trace.run
+        # The simulator has seen that no message is in flight and no timer is set.
+        is_idle = run.marks.is_own_protocol and run.quiescent and "f" not in self.trace
+        if not (with_short or is_idle or self.work.may_deadlock) and self._is_recent(log, since):
             return None
 
         wait = self.work.describe(piece)
+        wait = amend(wait, is_certain=True) if is_idle else wait
         if wait.has_lapsed and not with_short:
             return None
         stretch, start = log.since(undisturbed)

@@ -287,7 +287,11 @@ class Binder:
 
         is_equality = operator in ("==", "!=")
         if value is None and is_equality:
-            return ~states.known if operator == "==" else states.known
+            has_value = states.known
+            if RECORD_KEY + field.name in self.trace:  # A user's node records None as a word.
+                none = column.code("None") if column.texts is not None else "None"
+                has_value = has_value & (states.values.astype(object) != none)
+            return ~has_value if operator == "==" else has_value
 
         kind = _kind(column)
         if isinstance(value, str) and kind != "text" and RECORD_KEY + field.name in self.trace:
