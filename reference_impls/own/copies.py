@@ -17,11 +17,11 @@ def copy_value[T](value: T) -> T:
     """Returns a deep copy, which shares the parts that are immutable."""
     if type(value) in ATOMS or _are_immutable((value,)):
         return value
-    if type(value) is dict:
-        return copy(value) if _are_immutable(value.items()) else deepcopy(value)
-    if type(value) is list or type(value) is set:
-        return copy(value) if _are_immutable(value) else deepcopy(value)
-    return deepcopy(value)
+    container: Any = value
+    if type(container) not in (dict, list, set):
+        return deepcopy(value)
+    parts = container.items() if isinstance(container, dict) else container
+    return copy(value) if _are_immutable(parts) else deepcopy(value)
 
 
 def _are_immutable(values: Iterable[Any]) -> bool:

@@ -1,7 +1,6 @@
 """A user's own protocol runs in the simulator, and its mistakes get plain answers."""
 
 import importlib
-import shlex
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,26 +13,11 @@ import tracekit
 from reference_impls.own import Node, Raft
 from reference_impls.runtime import mistakes
 from tests.reference import own_nodes as own
-from tests.support.commands import run_here
-from tests.support.manual import BLOCK, ROOT
+from tests.reference.own_runs import PAGE, RING, list_rows, list_violated, run
 from tracekit import TracekitError
 from tracekit.cli.main import tracekit_command
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
-PAGE = (ROOT / "docs/learn/own-protocol.md").read_text("utf-8")
-RING = next(body for _, title, body in BLOCK.findall(PAGE) if title == "ring.py")
-
-
-def run(line):
-    return run_here(shlex.split(line), Path.cwd())
-
-
-def list_violated(trace):
-    return {one.check for one in tracekit.analyze(trace).required if one.violations_total}
-
-
-def list_rows(trace):
-    return trace.to_pandas().to_csv()
 
 
 @pytest.mark.sweep(quick=1)

@@ -1,7 +1,6 @@
 """The search finds deep bugs, shrinks them, repeats them, and passes only what it has tried."""
 
 import os
-import shlex
 import signal
 import subprocess
 import sys
@@ -20,17 +19,12 @@ from reference_impls.own.copies import copy_value
 from reference_impls.search import shrinking
 from tests.reference import own_nodes as own
 from tests.reference.deep_bugs import lease, vr
-from tests.reference.test_own import RING, list_rows, list_violated
-from tests.support.commands import run_here
+from tests.reference.own_runs import RING, list_rows, list_violated, run
 from tracekit import TracekitError
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 HANDLER = "def on_message(self, sender, token):"
 REPAIRED = RING.replace(HANDLER, f"{HANDLER}\n        if token.hops <= self.hops: return")
-
-
-def run(line):
-    return run_here(shlex.split(line), Path.cwd())
 
 
 def read_faults(path="bug.toml"):
