@@ -1,7 +1,7 @@
 """A protocol's design and the plan for one run of it. Every runtime starts from these."""
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any
 
@@ -186,9 +186,10 @@ class Plan:
         """The Byzantine nodes, each with the name of its strategy."""
         if not self.design.strategies:
             return {}
-        by_index = chosen(
-            self.simulation, self.design.f(self.simulation.nodes), list(self.design.strategies)
-        )
+        simulation = self.simulation
+        if self.schedule.pace:  # The search drew them from the seed, and so must its replay.
+            simulation = replace(simulation, faults=None)
+        by_index = chosen(simulation, self.design.f(simulation.nodes), list(self.design.strategies))
         return {self.nodes[index]: strategy for index, strategy in by_index.items()}
 
     def random(self, purpose: str) -> Random:

@@ -107,7 +107,7 @@ def _describe_faults(cluster: Cluster) -> dict[str, Any]:
     """Tells a short run's faults, and lists those that were asked for in vain."""
     facts: dict[str, Any] = {}
     if cluster.pace and cluster.simulator.recording.has_messages:
-        facts[STORY] = tell_faults(list_struck(cluster))
+        facts[STORY] = tell_faults(cluster.plan.byzantine, list_struck(cluster))
     owed = cluster.nemesis.owed
     schedule = cluster.plan.schedule
     unstruck = [name for name in schedule.names if name in owed]

@@ -1,6 +1,6 @@
 """Tells the faults of a short run, one sentence for each."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from reference_impls.runtime.faults import DROP, HOLD
 from reference_impls.runtime.schedule import Scripted
@@ -28,9 +28,10 @@ WORDING = {
 }
 
 
-def tell_faults(struck: Sequence[Scripted]) -> list[str]:
+def tell_faults(byzantine: Mapping[str, str], struck: Sequence[Scripted]) -> list[str]:
     """Returns sentences such as "At 212 ms, n2 crashed for 5 ms, just after it sent Vote."."""
-    return [f"{_tell(entry)}." for entry in struck] or ["No fault struck."]
+    traitors = [f"{name} was Byzantine ({strategy})." for name, strategy in byzantine.items()]
+    return [*traitors, *(f"{_tell(entry)}." for entry in struck)] or ["No fault struck."]
 
 
 def describe_kind(kind: StepKind) -> str:

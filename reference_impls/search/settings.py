@@ -58,6 +58,10 @@ class Space:
         faults = base.schedule.names if base.schedule.is_named else tuple(base.tolerates)
         if base.simulation.network != "async" and not base.schedule.is_named:
             faults = tuple(name for name in faults if name != HOLD)
+        settings = base.simulation.settings
+        if base.schedule.is_named and settings.get("byzantine") == "drawn":
+            simulation = replace(base.simulation, settings={**settings, "byzantine": "none"})
+            base = replace(base, simulation=simulation)
         timing = _Timing(base)
         return cls(base, faults, timing.timeouts, timing.latency_ns)
 

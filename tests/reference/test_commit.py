@@ -14,6 +14,7 @@ from reference_impls.protocols.three_phase_commit.node import ThreePhaseCommitNo
 from reference_impls.protocols.two_phase_commit import messages as two
 from reference_impls.protocols.two_phase_commit.node import ASKS, TwoPhaseCommitNode
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send
+from reference_impls.runtime.faults import FILTERS
 from reference_impls.runtime.process import Stable
 from reference_impls.workloads.transactions import REST, Outcome, Request
 from tests.oracle import atomic_commit as oracle
@@ -366,7 +367,9 @@ def test_faults_that_break_an_assumption_break_nothing_else(name: str) -> None:
             Simulation(4, 1, protocol.networks[0], faults=(fault,), operations=120), None
         )
         assert bool(trace.run.broken_assumptions) == (f"fault.{fault}" in trace.names)
-        assert all(c.verdict is not Verdict.UNKNOWN for c in analyze(trace).required)
+        undecided = {c.check for c in analyze(trace).required if c.verdict is Verdict.UNKNOWN}
+        # A node that a filter keeps from a transaction looks like one that failed unrecorded.
+        assert undecided <= ({"atomic-commit.pre-commit"} if fault in FILTERS else set())
 
 
 @pytest.mark.slow

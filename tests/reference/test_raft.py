@@ -117,7 +117,8 @@ def test_leases_rest_on_clocks() -> None:
             designs()["raft"], Simulation(3, seed, settings={"reads": "lease"})
         ).schedule.kinds
     }
-    assert kinds == set(PROTOCOL.faults) - {"clock-drift", "clock-step", "mid-step-crash"}
+    on_request = {"mid-step-crash", "drop-messages", "hold-messages"}
+    assert kinds == set(PROTOCOL.faults) - {"clock-drift", "clock-step"} - on_request
 
 
 SEEDS = {

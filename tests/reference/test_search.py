@@ -6,21 +6,29 @@ import subprocess
 import sys
 import time
 import tomllib
+from dataclasses import replace
 from itertools import count
 from pathlib import Path
+from random import Random
 from typing import NamedTuple
 
 import pytest
 
 import tracekit
-from reference_impls.catalogue import protocols
+from reference_impls.catalogue import designs, protocols
 from reference_impls.own import Node
 from reference_impls.own.copies import copy_value
+from reference_impls.runtime.cluster import Cluster
+from reference_impls.runtime.reference import list_struck, plan_of, trace_of
+from reference_impls.runtime.schedule_file import format_schedule
 from reference_impls.search import shrinking
+from reference_impls.search.adversary import Rare
+from reference_impls.search.settings import Space
 from tests.reference import own_nodes as own
 from tests.reference.deep_bugs import lease, vr
 from tests.reference.own_runs import RING, list_rows, list_violated, run
 from tracekit import TracekitError
+from tracekit.protocols import Simulation
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 HANDLER = "def on_message(self, sender, token):"
@@ -398,3 +406,27 @@ def test_a_field_that_is_recorded_as_none_loses_its_value(first):
     for state, code in (f"== {first!r}", 0), ("!= None", 0), ("== None", 1):
         never = f'term["n1"] == 2 and leader["n1"] {state}'
         assert tracekit.analyze(trace, never=never).exit_code == code
+
+
+@pytest.mark.slow
+def test_pbft_follows_a_replica_that_has_moved_on_to_a_later_view():
+    schedule = Path(__file__).with_name("schedules") / "pbft-moved-on.toml"
+    trace = tracekit.simulate("pbft", faults=schedule)
+    assert tracekit.assert_holds(trace)["progress"] and len(trace.run.other["story"]) == 2
+
+
+@pytest.mark.sweep(quick=1, slow=4)
+@pytest.mark.parametrize("name", designs())
+def test_a_saved_schedule_repeats_the_adversarys_run(name):
+    design = designs()[name]
+    simulation = Simulation(design.default_nodes, network=design.networks[0])
+    space = Space.around(plan_of(design, simulation))
+    random = Random(name)
+    plan = space.draw_plan(random, space.timeouts[0])
+    cluster = Cluster(plan)
+    Rare(cluster, space.faults, space.timeouts[0], random)
+    cluster.run()
+
+    schedule = replace(plan.schedule, script=tuple(list_struck(cluster)))
+    Path("run.toml").write_text(format_schedule(schedule, plan.simulation))
+    assert list_rows(tracekit.simulate(name, faults="run.toml")) == list_rows(trace_of(cluster))

@@ -9,7 +9,7 @@ from tracekit.api import Settings
 from tracekit.api.searches import judge, schedule_beside, search_and_save, try_seeds
 from tracekit.base import shell
 from tracekit.base.redaction import redact_path
-from tracekit.base.words import clean, count, listed, wrapped
+from tracekit.base.words import clean, count, listed, listed_few, wrapped
 from tracekit.cli.output import emit
 from tracekit.cli.text import progress, status
 from tracekit.protocols import STORY, UNSTRUCK, Protocol, Simulation
@@ -144,13 +144,13 @@ def _tell(trace: Trace, result: RunResult) -> None:
     """Prints the verdict, and as numbered steps the faults and what they led to."""
     deciding = [check for check in result.required if check.verdict is result.verdict]
     deciding.sort(key=lambda check: check.position)
-    _emit_labelled([(str(result.verdict).upper(), ", ".join(check.check for check in deciding))])
-    if result.verdict is Verdict.HOLDS:
+    _emit_labelled([(str(result.verdict).upper(), listed_few([one.check for one in deciding]))])
+    if result.verdict is not Verdict.VIOLATED:
+        _emit_labelled([("  why:", why) for check in deciding for why in check.reasons][:1])
         return
 
-    findings = [one.summary for check in deciding for one in (*check.violations, *check.suspected)]
-    reasons = [f"Undecided: {why}." for check in deciding for why in check.reasons]
-    steps = [*trace.run.other.get(STORY, ()), *[*findings, *reasons][:1]]
+    findings = [one.summary for check in deciding for one in check.violations]
+    steps = [*trace.run.other.get(STORY, ()), *findings[:1]]
     emit()
     for number, step in enumerate(steps, 1):
         emit(f"{number:3}  " + "\n     ".join(wrapped(clean(step), WIDTH - 5)))

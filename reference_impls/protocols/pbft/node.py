@@ -103,12 +103,13 @@ class PbftNode(Views):
         """Sets the view change timer and the status timer (4.4, 4.5.2).
 
         A backup suspects the primary if a request waits too long. During a view change, it suspects
-        the next primary once a
-        quorum wants that view.
+        the next primary once a quorum wants that view or a later one. A replica that has moved on
+        no longer resends its message for this view, so the others would otherwise wait forever.
         """
         suspects: object = None
         if not self.active:
-            suspects = self.view if len(self.view_changes[self.view]) >= self._quorum() else None
+            wanted = (senders for view, senders in self.view_changes.items() if view >= self.view)
+            suspects = self.view if len(set().union(*wanted)) >= self._quorum() else None
         elif self.waiting and not self._leads():
             suspects = (self.view, next(iter(self.waiting)))
         if suspects != self._suspects:
