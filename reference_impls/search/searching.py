@@ -136,11 +136,8 @@ class _Searcher:
         again = command(design, replace(self.asked, faults=faults), plan.bug, *option)
         other = {**trace.run.other, "search": [f"{label} {text}" for label, text in report]}
         run = replace(trace.run, command=again, unread=(gap,) if gap else (), other=other)
-        schedule = (
-            format_schedule(plan.schedule, plan.simulation)
-            if chosen.is_doubtful or chosen.violated
-            else ""
-        )
+        is_finding = chosen.violated or chosen.undecided
+        schedule = format_schedule(plan.schedule, plan.simulation) if is_finding else ""
         return Searched(replace(trace, run=run), schedule, report)
 
 
@@ -149,16 +146,20 @@ def _rank(outcome: Outcome) -> tuple[int, ...]:
     coverage = outcome.coverage
     held = coverage.held.total() - coverage.held[PROGRESS]
     has_progress = coverage.held[PROGRESS]
-    return bool(outcome.violated), outcome.is_doubtful, bool(coverage.faults), held, has_progress
+    return (
+        bool(outcome.violated),
+        bool(outcome.undecided),
+        bool(coverage.faults),
+        held,
+        has_progress,
+    )
 
 
 def _trim(outcome: Outcome) -> Outcome:
     """Cuts off what follows a broken invariant, and claims progress only if that is the finding."""
     pace = outcome.schedule.pace
     assert pace
-    is_about_progress = outcome.violated == PROGRESS or (
-        outcome.is_doubtful and not outcome.violated
-    )
+    is_about_progress = PROGRESS in (outcome.violated, outcome.undecided)
     pace = replace(pace, claims_progress=pace.claims_progress and is_about_progress)
     if outcome.violated == CHECK:
         end_ns = round_time(outcome.end_ns + MILLISECOND)

@@ -40,7 +40,7 @@ class Outcome:
     Attributes
     ----------
     violated: the first violated check, or an empty string.
-    is_doubtful: whether a check had something to examine, but could not decide.
+    undecided: a check that had something to examine but could not decide, or an empty string.
     end_ns: when the run ended.
     """
 
@@ -49,7 +49,7 @@ class Outcome:
     coverage: Coverage
     end_ns: int
     violated: str = ""
-    is_doubtful: bool = False
+    undecided: str = ""
 
     @property
     def size(self) -> int:
@@ -125,11 +125,11 @@ class Trials:
             outcome = _with_longer_calm(outcome)
             alarms = self._list_alarms(self.replay(self.plan(outcome)), outcome.coverage)
 
-        violated = [one for one in alarms if one.verdict is Verdict.VIOLATED]
-        first = min(violated, key=lambda one: (one.check == PROGRESS, one.position), default=None)
-        return replace(
-            outcome, violated=first.check if first is not None else "", is_doubtful=bool(alarms)
-        )
+        alarms.sort(key=lambda one: (one.check == PROGRESS, one.position))
+        violated = [one.check for one in alarms if one.verdict is Verdict.VIOLATED]
+        if violated:
+            return replace(outcome, violated=violated[0])
+        return replace(outcome, undecided=alarms[0].check) if alarms else outcome
 
     def _list_alarms(self, cluster: Cluster, coverage: Coverage) -> list[CheckResult]:
         coverage.work_s += STEP_S * cluster.simulator.steps

@@ -184,7 +184,7 @@ def validity(p: Pbft) -> Finding:
     client_at = p.client
     executed = p.executed.first("process", "sequence", "digest")
     # The null request has no client.
-    names_clients = p.in_run(lambda run: run.shows(run.named("pbft.execute") & (run.client >= 0)))
+    names_clients = p.logs_sort(lambda run: run.named("pbft.execute") & (run.client >= 0))
     executed = executed[(client_at[executed.at] >= 0) | ~names_clients[executed.process]]
     client = client_at[executed.at]
 
