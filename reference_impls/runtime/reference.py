@@ -96,7 +96,9 @@ def trace_of(cluster: Cluster) -> Trace:
         whole = {name: {**ends, "all": True} for name, ends in run.coverage.items()}
         run = replace(run, coverage=whole)
     if plan.design.is_timed:
-        run = replace(run, quiescent=cluster.simulator.is_idle())
+        simulator = cluster.simulator
+        only_ticks = cluster.pace is not None and simulator.only_ticks(cluster.pace.calm_ns // 2)
+        run = replace(run, quiescent=simulator.is_idle() or only_ticks)
     if plan.schedule.script and not cluster.nemesis.happened and not cluster.watch.is_violated:
         run = replace(run, unread=(NO_FAULT_STRUCK,) if cluster.nemesis.owed else ())
     try:

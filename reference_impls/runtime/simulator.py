@@ -157,6 +157,13 @@ class Simulator:
         has_timers = any(host.deadlines for host in self.hosts.values())
         return not has_timers and self.last_arrival() == self.now
 
+    def only_ticks(self, for_ns: int) -> bool:
+        """Whether nothing has been recorded for this long, although every timer has had its turn."""
+        silent_ns = self.now - self.recording.true_time_ns[-1]
+        deadlines = [due for host in self.hosts.values() for due in host.deadlines.values()]
+        is_waiting = max(deadlines, default=0) - self.now > silent_ns
+        return silent_ns >= for_ns and not is_waiting and self.last_arrival() == self.now
+
     def describe_step(self) -> str:
         """Says which step is being performed, and what has caused it."""
         cause = self.cause

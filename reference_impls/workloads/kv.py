@@ -240,6 +240,7 @@ def _in_phases(quota: Quota, random: Random) -> tuple[str, str, str | None]:
 # The keys of a set and of a counter.
 CART = "cart"
 HITS = "hits"
+LAST_KEY = "k0"
 
 
 def _objects(quota: Quota, random: Random) -> tuple[str, str, str | None]:
@@ -264,6 +265,11 @@ def _objects(quota: Quota, random: Random) -> tuple[str, str, str | None]:
 
 def _read_next_key(quota: Quota, random: Random) -> tuple[str, str, str | None]:
     return "read", quota.mix.objects[-quota.left - 1], None
+
+
+def _write_new_key(quota: Quota, random: Random) -> tuple[str, str, str | None]:
+    """Any other key would hide a lost write."""
+    return "write", LAST_KEY, str(quota.number)
 
 
 REGISTERS_WITH_CAS = Mix(_with_cas)
@@ -291,3 +297,8 @@ def final_reads(servers: int, keys: Sequence[str]) -> dict[str, Quota]:
     """Creates one reader per server (r1, r2, ...), each of which reads every key once."""
     reads = Mix(_read_next_key, tuple(keys))
     return {f"r{i + 1}": Quota(i, servers, len(keys), 0, reads) for i in range(servers)}
+
+
+def final_write() -> dict[str, Quota]:
+    """Creates the client w1, which writes once."""
+    return {"w1": Quota(0, 1, 1, 0, Mix(_write_new_key))}

@@ -6,14 +6,17 @@ from functools import partial
 
 from reference_impls.runtime.effects import Message
 from reference_impls.runtime.network import SECOND
+from reference_impls.runtime.pace import Pace
 from reference_impls.runtime.world import Stage, Workload
 from reference_impls.workloads.kv import (
+    LAST_KEY,
     REGISTERS_WITH_CAS,
     Asks,
     KvClient,
     Mix,
     Quota,
     final_reads,
+    final_write,
     quotas,
     registers,
 )
@@ -24,7 +27,7 @@ SETTLE = SECOND
 """How long the run continues without faults or clients: before any final reads, and again at the
 end."""
 MAX_ATTEMPTS = 12
-"""How often a final reader of a short run tries. That many failures show a store to be stuck."""
+"""How often a final client of a short run tries. That many failures show a store to be stuck."""
 
 
 @dataclass(frozen=True)
@@ -59,7 +62,7 @@ class KvWorkload:
     quotas: the remaining work of each client.
     client_of: the client and incarnation of each process.
     active: how many client processes have not finished.
-    over: whether only the final reads are left.
+    over: whether only the final operations are left.
     """
 
     clients: KvClients
@@ -93,7 +96,7 @@ class KvWorkload:
         self.active -= 1
         quota = self.quotas[client]
         if self.stage.pace and self.over and quota.has_given_up and incarnation < MAX_ATTEMPTS:
-            # A store may serve at its leader alone, so the reader tries the next server.
+            # A store may serve at its leader alone, so the client tries the next server.
             quota.index += 1
             quota.left += 1
         if quota.left:
@@ -122,23 +125,37 @@ class KvWorkload:
         self.stage.heal(self._end_calmly)
 
     def _end_calmly(self) -> None:
-        """Ends the run, after the final reads if it has any.
+        """Takes the next step toward the end, each time that all clients have finished.
 
-        They wait for requests that are still in flight from clients that gave up.
+        Final reads wait for requests that are still in flight from clients that gave up.
         """
-        pace = self.stage.pace
-        # Only a short run reads at the end through a leader, to see whether there still is one.
-        reads = self.clients.final_reads or (pace and self.clients.asks == "leader")
-        if self.over:
-            self.stage.end(0 if pace else SETTLE)
-        elif reads:
-            self.over = True
-            self.stage.settle(pace.calm_ns if pace else SETTLE, self._read_everywhere)
-        else:
+        if self.stage.pace:
+            self._end_short_run(self.stage.pace)
+        elif self.over or not self.clients.final_reads:
             self.stage.end(SETTLE)
+        else:
+            self.over = True
+            self.stage.settle(SETTLE, self._read_everywhere)
+
+    def _end_short_run(self, pace: Pace) -> None:
+        """Writes once, since a store that can only read is stuck too, and then reads every key."""
+        if not self.clients.final_reads and self.clients.asks != "leader":
+            self.stage.end(SETTLE)
+        elif not self.over:
+            self.over = True
+            self._start_final(final_write())
+        elif "r1" in self.quotas or self.quotas["w1"].has_given_up:
+            self.stage.end(0)
+        else:
+            self.stage.settle(pace.calm_ns, self._read_everywhere)
 
     def _read_everywhere(self) -> None:
-        readers = final_reads(len(self.stage.nodes), self.clients.mix.keys(self.keys))
-        self.quotas |= readers
-        for reader in readers:
-            self._start(reader, 1)
+        keys = self.clients.mix.keys(self.keys)
+        if self.stage.pace:
+            keys.append(LAST_KEY)
+        self._start_final(final_reads(len(self.stage.nodes), keys))
+
+    def _start_final(self, clients: dict[str, Quota]) -> None:
+        self.quotas |= clients
+        for name in clients:
+            self._start(name, 1)

@@ -388,10 +388,49 @@ class Arbitrated(Node):
             self.send(self.waiting[0], Vote("grant"))
 
 
+class Ticking(Arbitrated):
+    def on_start(self):
+        super().on_start()
+        self.on_timer("tick")
+
+    def on_timer(self, name):
+        self.set_timer("tick", 50)
+
+
+class Beating(Ticking):
+    def on_timer(self, name):
+        super().on_timer(name)
+        self.send("n1", Vote("beat"))
+
+    def on_message(self, sender, message):
+        if message.candidate != "beat":
+            super().on_message(sender, message)
+
+
+@pytest.mark.sweep(quick=0, slow=2)
+@pytest.mark.parametrize("node", [Arbitrated, Ticking, Beating])
+def test_a_deadlock_violates_progress(node, brief_shrinking):
+    tracekit.assert_holds(tracekit.simulate(node, search="0.3s"))
+    assert list_violated(tracekit.simulate(node, search="2s", faults="loss")) == {"progress"}
+
+
 @pytest.mark.slow
-def test_a_silent_deadlock_violates_progress(brief_shrinking):
-    tracekit.assert_holds(tracekit.simulate(Arbitrated, search="0.3s"))
-    assert list_violated(tracekit.simulate(Arbitrated, search="2s", faults="loss")) == {"progress"}
+def test_a_store_that_can_only_read_violates_progress(brief_shrinking):
+    class ReadOnly(own.Central):
+        tolerates = "crash"
+
+        def on_start(self):
+            super().on_start()
+            self.data = dict(self.stable.get("data", {}))
+            self.has_restarted = bool(self.stable)
+            self.persist(started=True)
+
+        def on_message(self, sender, message):
+            if message.f == "read" or not self.has_restarted:
+                super().on_message(sender, message)
+                self.persist(data=self.data)
+
+    assert list_violated(tracekit.simulate(ReadOnly, search="5s")) == {"progress"}
 
 
 @pytest.mark.parametrize("first", ["n1", 7])

@@ -148,7 +148,7 @@ class _Judge:
             return None
         undisturbed = self._skip_repairs(since, owner)
         run = self.trace.run
-        # The simulator has seen that no message is in flight and no timer is set.
+        # The simulator has seen that nothing happens any more.
         is_idle = run.marks.is_own_protocol and run.quiescent and "f" not in self.trace
         if not (with_short or is_idle or self.work.may_deadlock) and self._is_recent(log, since):
             return None
