@@ -5,10 +5,9 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from random import Random
-from types import MappingProxyType
 from typing import Any, NamedTuple
 
-from reference_impls.own.copies import copy_value
+from reference_impls.own.copies import Cells, freeze, thaw
 from reference_impls.own.declared import Declared
 from reference_impls.own.workloads import STORE_CLIENTS, Timed
 from reference_impls.runtime.effects import CancelTimer, Effect, Note, Persist, Send, SetTimer
@@ -43,7 +42,7 @@ class Node(Declared):
     random: Random
     now: float
     stable: Mapping[str, Any]
-    _cells: dict[str, Any]
+    _cells: Cells
     _effects: list[Effect]
     _MESSAGE_PREFIX = ""
 
@@ -71,8 +70,7 @@ class Node(Declared):
                 f"a message must be an instance of a named tuple or dataclass, not {message!r}"
             )
         event = self._MESSAGE_PREFIX + type(message).__name__
-        copy = copy_value(message)
-        self._effects.append(Send(to, Letter(event, copy, is_shared=copy is message)))
+        self._effects.append(Send(to, Letter(event, freeze(message))))
 
     def reply(self, request: Request, value: Any = None) -> None:
         """Completes a client's call, from any node. `value` is a read's result, or None if unset."""
@@ -91,10 +89,9 @@ class Node(Declared):
 
     def persist(self, **values: Any) -> None:
         """Copies values to `stable`, where they survive a crash."""
-        stored = _copy_cells(values)
-        for name, value in values.items():
-            self._cells[name] = value if stored[name] is value else copy_value(value)
-        self._effects.append(Persist(stored))
+        frozen = {name: freeze(value) for name, value in values.items()}
+        self._cells.values_by_name.update(frozen)
+        self._effects.append(Persist(frozen))
 
     def record(self, event: str, /, **fields: Any) -> None:
         """Records an event for the checks, as in ``record("consensus.decide", value=7)``."""
@@ -105,7 +102,7 @@ class Node(Declared):
             texts = {RECORD_KEY + name: str(value) for name, value in fields.items()}
             self._effects.append(Note(texts, event))
             return
-        columns = {f"{domain}.{name}": copy_value(value) for name, value in fields.items()}
+        columns = {f"{domain}.{name}": thaw(freeze(value)) for name, value in fields.items()}
         known = [*vocabulary.events, *(field.name for field in vocabulary.fields)]
         for name in sorted({event, *columns}.difference(known)):
             raise ValueError(f"no check reads {name}; did you mean {nearest(name, known)[0]}?")
@@ -120,14 +117,13 @@ class Node(Declared):
 
 
 class Letter(NamedTuple):
-    """A user's message in flight. If it `is_shared`, it is immutable and needs no copy."""
+    """A user's message in flight."""
 
     event: str
-    message: Any
-    is_shared: bool
+    frozen: object
 
     def fields(self) -> Mapping[str, Any]:
-        message = self.message
+        message = thaw(self.frozen)
         if isinstance(message, tuple):
             return _as_record(message._asdict())  # type: ignore[attr-defined]  # send has checked it
         names = (field.name for field in dataclasses.fields(message))
@@ -148,16 +144,14 @@ class NodeProcess:
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         """Initializes and starts the node. The note gives a restart its row."""
         node = self.node
-        node._cells = _copy_cells(stable.cells)
-        node.stable = MappingProxyType(node._cells)
+        node.stable = node._cells = Cells(stable.cells)
         initialized = self.run(stable.started_ns, type(node).__init__, node)
         return [Note({}, "node.start"), *initialized, *self.run(stable.started_ns, node.on_start)]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a node's message or a client's request."""
         if isinstance(message, Letter):  # Each duplicate needs its own copy.
-            copy = message.message if message.is_shared else copy_value(message.message)
-            return self.run(now_ns, self.node.on_message, sender, copy)
+            return self.run(now_ns, self.node.on_message, sender, thaw(message.frozen))
         client, number, f, key, text = message.command
         request = Request(client, number, f, key, None if text is None else int(text))
         return self.run(now_ns, self.node.on_request, request)
@@ -173,10 +167,6 @@ class NodeProcess:
         if handler(*arguments) is not None:
             raise TypeError(f"{handler.__name__} must not return or yield a value; call self.send")
         return self.node._effects
-
-
-def _copy_cells(cells: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: copy_value(value) for name, value in cells.items()}
 
 
 def _as_record(fields: Mapping[str, Any]) -> dict[str, str]:

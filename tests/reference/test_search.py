@@ -6,6 +6,7 @@ import subprocess
 import sys
 import time
 import tomllib
+from collections import defaultdict
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
@@ -17,7 +18,7 @@ import pytest
 import tracekit
 from reference_impls.catalogue import designs, protocols
 from reference_impls.own import Node
-from reference_impls.own.copies import copy_value
+from reference_impls.own.copies import freeze, thaw
 from reference_impls.runtime.cluster import Cluster
 from reference_impls.runtime.reference import list_struck, plan_of, trace_of
 from reference_impls.runtime.schedule_file import format_schedule
@@ -328,11 +329,12 @@ def test_a_node_gets_its_own_copy_of_whatever_can_change():
         pass
 
     frozen = (1, Vote("n1"), frozenset({"a"}))
-    assert copy_value(frozen) is frozen
-    for inner in [], Plain(), {"a": 1}:
+    assert freeze(frozen) is frozen
+    for inner in [], Plain(), {"a": 1}, defaultdict(lambda: 1), bytearray(1):
         for value in (inner,), [inner], Vote(inner), ((inner,),):
-            copied = copy_value(value)[0]
-            assert (copied[0] if type(copied) is tuple else copied) is not inner
+            copied = thaw(freeze(value))[0]
+            copied = copied[0] if type(copied) is tuple else copied
+            assert copied is not inner and type(copied) is type(inner)
 
 
 @pytest.mark.sweep(quick=2)
