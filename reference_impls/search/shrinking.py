@@ -27,7 +27,7 @@ FEW_FAULTS = 3
 """With no more faults than this, new runs are not worth the wait."""
 MANY_FAULTS = 5
 WORK_S = 4
-MAX_WORK_S = 16
+MAX_WORK_S = 24
 """The work for shrinking, and for as long as more than `MANY_FAULTS` are left."""
 SHORT_RUN = 8
 """The length, in timeouts, of a run that looks for a smaller find."""
@@ -41,12 +41,15 @@ SLACK = 0.2
 class Shrinker:
     """Shrinks one violation.
 
+    Attributes
+    ----------
+    current: the run that is being simplified.
     best: the simplest run so far, which has not been confirmed yet.
     """
 
     def __init__(self, trials: Trials, found: Outcome, space: Space) -> None:
         self.trials = replace(trials, wanted=found.violated)
-        self.best = found
+        self.current = self.best = found
         self.space = space
         self.work_s = 0.0
         self.random = Random(f"{found.simulation.seed}/shrink")
@@ -56,6 +59,7 @@ class Shrinker:
         self._drop_faults()
         while self.best.size > FEW_FAULTS and self._has_work_left():
             self._try_new_runs()
+        self.current = self.best
         self.work_s = 0
         while self._try_plans(list(_with_less_work(self._plan()))):
             self._drop_faults()
@@ -64,15 +68,15 @@ class Shrinker:
         return self.work_s < (MAX_WORK_S if self.best.size > MANY_FAULTS else WORK_S)
 
     def _plan(self) -> Plan:
-        """Returns the plan of the best run. A broken invariant needs little time after it."""
-        plan = _with_pace(self.trials.plan(self.best), calm_ns=self.space.calm_ns)
-        length_ns = round_time(1.2 * self.best.end_ns)
-        if self.best.violated == CHECK and length_ns < plan.schedule.length_ns:
+        """Returns the plan of the current run. A broken invariant needs little time after it."""
+        plan = _with_pace(self.trials.plan(self.current), calm_ns=self.space.calm_ns)
+        length_ns = round_time(1.2 * self.current.end_ns)
+        if self.current.violated == CHECK and length_ns < plan.schedule.length_ns:
             return _with_pace(plan, faults_ns=length_ns)
         return plan
 
     def _drop_faults(self) -> None:
-        size = self.best.size
+        size = self.current.size
         while size:
             if not self._try_plans(list(_without_faults(self._plan(), size))):
                 size //= 2
@@ -81,19 +85,21 @@ class Shrinker:
         return self._take_first(lambda number: self.trials.run(plans[number]), len(plans))
 
     def _try_new_runs(self) -> None:
-        """Finds the violation in a new run, and keeps that if it shrinks to fewer faults."""
+        """Finds the violation in a new run, and shrinks that.
+
+        Some finds cannot be made short, so a long one gives way to the next, even to a longer one.
+        """
         first_seed = self.random.randrange(MAX_SEED)
-        earlier = self.best
+        is_long = self.best.size > MANY_FAULTS
+        if not is_long:
+            self.current = self.best
 
         def run(number: int) -> Outcome:
-            starts_over = earlier.size > MANY_FAULTS and number % 2
+            starts_over = is_long and number % 2
             return (self._search_anew if starts_over else self._mimic)(first_seed + number)
 
-        try:
-            if self._take_first(run, sys.maxsize):
-                self._drop_faults()
-        finally:
-            self.best = min(self.best, earlier, key=lambda outcome: outcome.size)
+        if self._take_first(run, sys.maxsize):
+            self._drop_faults()
 
     def _search_anew(self, seed: int) -> Outcome:
         """Searches a very short run, with only the kinds of fault that have proved useful."""
@@ -136,7 +142,8 @@ class Shrinker:
             for outcome in outcomes:
                 self.work_s += outcome.coverage.work_s
                 if outcome.violated == self.best.violated:
-                    self.best = outcome
+                    self.current = outcome
+                    self.best = min(outcome, self.best, key=lambda one: one.size)
                     return True
                 if not self._has_work_left():
                     break
