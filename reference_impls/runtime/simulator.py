@@ -159,7 +159,8 @@ class Simulator:
 
     def only_ticks(self, for_ns: int) -> bool:
         """Whether nothing has been recorded for this long, although every timer has had its turn."""
-        silent_ns = self.now - self.recording.true_time_ns[-1]
+        times = self.recording.true_time_ns
+        silent_ns = self.now - (times[-1] if times else 0)
         deadlines = [due for host in self.hosts.values() for due in host.deadlines.values()]
         is_waiting = max(deadlines, default=0) - self.now > silent_ns
         return silent_ns >= for_ns and not is_waiting and self.last_arrival() == self.now
