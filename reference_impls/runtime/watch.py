@@ -8,6 +8,8 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import Any
 
+import numpy as np
+
 from reference_impls.runtime.effects import Note
 from reference_impls.runtime.simulator import Envelope, Host, Simulator
 from tracekit.base.redaction import redact_path
@@ -78,7 +80,8 @@ class Watch:
             raise Broken from error
         if holds is True or holds is None:
             return
-        if isinstance(holds, str) or inspect.isgenerator(holds):
+        # A list of failures, or False with a message, would count as true.
+        if not isinstance(holds, int | np.bool_):
             raise TypeError(f"invariant must return True or False, or use assert, not {holds!r}")
         if not holds:
             raise Broken

@@ -471,3 +471,12 @@ def test_a_saved_schedule_repeats_the_adversarys_run(name):
     schedule = replace(plan.schedule, script=tuple(list_struck(cluster)))
     Path("run.toml").write_text(format_schedule(schedule, plan.simulation))
     assert list_rows(tracekit.simulate(name, faults="run.toml")) == list_rows(trace_of(cluster))
+
+
+@pytest.mark.parametrize("result", [[False], (False, "why"), "two leaders", []])
+def test_an_invariant_must_return_a_truth_value(result):
+    class Vague(Voter):
+        invariant = staticmethod(lambda nodes: result)
+
+    with pytest.raises(TracekitError, match="must return True or False"):
+        tracekit.simulate(Vague)
