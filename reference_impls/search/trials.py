@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 
 from reference_impls.runtime.cluster import Cluster
 from reference_impls.runtime.mistakes import run_guarded
+from reference_impls.runtime.network import SECOND
 from reference_impls.runtime.plan import Plan
 from reference_impls.runtime.recording import History, Recording
 from reference_impls.runtime.reference import list_struck, trace_of
@@ -25,6 +26,8 @@ ABOUT_CALLS = ("consistency", "session", "isolation", "own", PROGRESS)
 """The families of checks that need no messages."""
 LONGER_CALM = 6
 """A run that seems stuck gets this many times as long to recover, in case its nodes back off."""
+LONG_SILENCE_NS = 120 * SECOND
+"""Nodes without clients get at least this long, since a short timer may poll for a long timeout."""
 
 # The usual times in seconds, on two cores.
 STEP_S = 13e-6
@@ -76,7 +79,7 @@ class Trials:
         """Runs a plan, and confirms what it finds. `prepare` may add an adversary."""
         outcome = self._run_once(plan, prepare)
         if self.wanted == outcome.violated == PROGRESS:
-            longer = self._run_once(self.plan(_with_longer_calm(outcome)), lambda _: None)
+            longer = self._run_once(self.plan(self._with_longer_calm(outcome)), lambda _: None)
             outcome.coverage.work_s += longer.coverage.work_s
             return replace(outcome, violated=longer.violated)
         return outcome
@@ -122,7 +125,7 @@ class Trials:
             raise unrepeatable(self.base)
         alarms = self._list_alarms(cluster, outcome.coverage)
         if [one.check for one in alarms] == [PROGRESS]:
-            outcome = _with_longer_calm(outcome)
+            outcome = self._with_longer_calm(outcome)
             alarms = self._list_alarms(self.replay(self.plan(outcome)), outcome.coverage)
 
         alarms.sort(key=lambda one: (one.check == PROGRESS, one.position))
@@ -130,6 +133,13 @@ class Trials:
         if violated:
             return replace(outcome, violated=violated[0])
         return replace(outcome, undecided=alarms[0].check) if alarms else outcome
+
+    def _with_longer_calm(self, outcome: Outcome) -> Outcome:
+        pace = outcome.schedule.pace
+        assert pace
+        least_ns = LONG_SILENCE_NS if self.base.design.is_timed else 0
+        pace = replace(pace, calm_ns=max(LONGER_CALM * pace.calm_ns, least_ns))
+        return replace(outcome, schedule=replace(outcome.schedule, pace=pace))
 
     def _list_alarms(self, cluster: Cluster, coverage: Coverage) -> list[CheckResult]:
         coverage.work_s += STEP_S * cluster.simulator.steps
@@ -172,10 +182,3 @@ def _is_alarming(result: CheckResult) -> bool:
         return True
     doubts = [why for why in result.reasons if code_of(why) is not Why.NOTHING_EXAMINED]
     return bool(doubts) and result.check != PROGRESS
-
-
-def _with_longer_calm(outcome: Outcome) -> Outcome:
-    pace = outcome.schedule.pace
-    assert pace
-    pace = replace(pace, calm_ns=LONGER_CALM * pace.calm_ns)
-    return replace(outcome, schedule=replace(outcome.schedule, pace=pace))

@@ -480,3 +480,32 @@ def test_an_invariant_must_return_a_truth_value(result):
 
     with pytest.raises(TracekitError, match="must return True or False"):
         tracekit.simulate(Vague)
+
+
+@pytest.mark.slow
+def test_a_node_that_polls_for_a_long_timeout_is_not_stuck():
+    class Patient(Node):
+        claims = "lock.mutual-exclusion"
+        tolerates = "loss"
+
+        def on_start(self):
+            self.is_waiting = self.name == "n2"
+            self.due = 0
+            if self.is_waiting:
+                self.record("lock.request")
+                self.on_timer("poll")
+
+        def on_timer(self, name):
+            self.set_timer("poll", 500)
+            if self.is_waiting and self.now >= self.due:
+                self.due = self.now + 30_000
+                self.send("n1", Vote(self.name))
+
+        def on_message(self, sender, message):
+            if self.name == "n1":
+                self.send(sender, message)
+            elif self.is_waiting:
+                self.is_waiting = False
+                self.record("lock.grant")
+
+    assert not list_violated(tracekit.simulate(Patient, search="0.5s"))
