@@ -4,18 +4,17 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from tracekit.analysis.result import RunResult
-from tracekit.api import Settings
-from tracekit.api.searches import judge, schedule_beside, search_and_save, try_seeds
 from tracekit.base import shell
 from tracekit.base.redaction import redact_path
 from tracekit.base.words import clean, count, listed, listed_few, wrapped
 from tracekit.cli.output import emit
 from tracekit.cli.text import progress, status
 from tracekit.protocols import STORY, UNSTRUCK, Protocol, Simulation
-from tracekit.results import Verdict
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
+lazy from tracekit.analysis.result import RunResult
+lazy from tracekit.api.searches import judge, schedule_beside, search_and_save, try_seeds
+lazy from tracekit.results import Verdict
 
 WIDTH = 100
 LABEL = 13
@@ -34,7 +33,7 @@ class Job:
     protocol: Protocol
     simulation: Simulation
     output: str | None
-    checks: Settings | Any
+    checks: Any  # Naming `Settings` here would import the whole analyzer for a plain run.
     check_words: tuple[str, ...]
 
     def run_once(self) -> int:
