@@ -22,8 +22,8 @@ from tracekit.history.operations import Outcome, operations_of
 from tracekit.trace.building.assemble import file_order
 from tracekit.trace.building.steps import micro_operation
 from tracekit.trace.columns import Column, from_values
-from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.schema import CAUSE, Kind
+from tracekit.trace.trace import Trace, without_columns
 
 MicroOpList = list[Any]
 """The micro-operations of one transaction, each as ``[f, key, value]``."""
@@ -312,6 +312,6 @@ def _split_rows(trace: Trace, txns: Mapping[int, list[MicroOpList]]) -> Trace:
     single = {place: steps for place, (_, steps) in enumerate(rows) if steps is not None}
     kind = longer.kind.copy()
     kind[list(single)] = Kind.OK
-    columns = {name: column for name, column in longer.columns.items() if name != "op"}
+    columns = without_columns(longer, ("op", CAUSE)).columns
     seq = longer.seq + file_order(longer.process, len(longer.processes))
     return _with_steps(replace(longer, kind=kind, seq=seq, columns=columns), single)

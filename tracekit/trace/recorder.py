@@ -25,11 +25,12 @@ lazy import platform
 lazy import msgspec
 
 from tracekit.base.descriptors import O_BINARY, unlock
+from tracekit.trace.recording.causes import Cause, Causes
 from tracekit.trace.recording.context import HEADER, Context, header_of, parse_context
 from tracekit.trace.recording.raft_state import RaftState, describe_change, read_fields, read_log
 from tracekit.trace.recording.recovery import ClockState, lock, recover_state
 from tracekit.trace.run import MACHINE, Run
-from tracekit.trace.schema import NEMESIS, VERSION, Kind
+from tracekit.trace.schema import CAUSE, NEMESIS, VERSION, Kind
 
 Fields = Mapping[str, Any] | None
 
@@ -125,7 +126,8 @@ class Recorder:
         self._in_sync = False
         self._file = -1
         self._state = ClockState()
-        self._operations: dict[int, dict[str, Any]] = {}
+        self._operations: dict[int, tuple[dict[str, Any], Cause | None]] = {}
+        self._causes = Causes(self.process)
         self._raft: RaftState | None = None
 
     def __enter__(self) -> Recorder:
@@ -144,11 +146,22 @@ class Recorder:
         """The number of events in all of the process's incarnations: the next sequence number."""
         return self._state.seq
 
-    def event(self, name: str | None = None, fields: Fields = None) -> str:
+    @property
+    def cause(self) -> Cause | None:
+        """The request or call that this thread or task works for, as an opaque object.
+
+        Events name their cause by themselves, in the task that received the request and in the tasks
+        that it starts. If you hand work to a queue or a thread, hand this on too, and pass it to the
+        first `send`, `inject` or `event` of that work.
+        """
+        return self._causes.current.get()
+
+    def event(
+        self, name: str | None = None, fields: Fields = None, *, cause: Cause | None = None
+    ) -> str:
         """Records an internal event, and returns its name, such as ``n1:40``."""
-        seq, _ = self._record(
-            Kind.FAULT if self.process == NEMESIS else Kind.INTERNAL, name, {}, fields
-        )
+        kind = Kind.FAULT if self.process == NEMESIS else Kind.INTERNAL
+        seq, _ = self._record(kind, name, {}, fields, cause=cause)
         return f"{self.process}:{seq}"
 
     def crash(self, name: str | None = None, fields: Fields = None) -> None:
@@ -165,14 +178,21 @@ class Recorder:
         """
         self._record(Kind.RESTART, name, {}, fields)
 
-    def send(self, name: str | None = None, *, to: str | None = None, fields: Fields = None) -> str:
+    def send(
+        self,
+        name: str | None = None,
+        *,
+        to: str | None = None,
+        fields: Fields = None,
+        cause: Cause | None = None,
+    ) -> str:
         """Records a send, and returns the context that the message must carry to `receive`.
 
         The context is printable ASCII.
 
         Call it before the message leaves. For a send with several receivers, leave `to` as None.
         """
-        _, context = self._record(Kind.SEND, name, {"peer": to}, fields)
+        _, context = self._record(Kind.SEND, name, {"peer": to}, fields, cause=cause)
         assert context is not None, "a send has a context"
         return context.text()
 
@@ -194,12 +214,13 @@ class Recorder:
         *,
         to: str | None = None,
         fields: Fields = None,
+        cause: Cause | None = None,
     ) -> dict[str, str]:
         """Records a send, and adds its context to the headers under ``tracekit``.
 
         It returns the headers.
         """
-        headers[HEADER] = self.send(name, to=to, fields=fields)
+        headers[HEADER] = self.send(name, to=to, fields=fields, cause=cause)
         return headers
 
     def extract(
@@ -223,7 +244,7 @@ class Recorder:
         """
         named = {"f": f, "key": key}
         op, _ = self._record(Kind.INVOKE, None, {**named, "value": value}, fields)
-        self._operations[op] = named
+        self._operations[op] = named, self.cause
         return op
 
     def ok(self, op: int, value: Any = None, *, fields: Fields = None) -> None:
@@ -308,7 +329,13 @@ class Recorder:
     def _complete(self, kind: Kind, op: int, value: Any, fields: Fields) -> None:
         if op not in self._operations:
             raise ValueError(f"operation {op} is not open")
-        self._record(kind, None, {**self._operations[op], "op": op, "value": value}, fields)
+        named, call = self._operations[op]
+        own = {**named, "op": op, "value": value}
+        if call and (latest := self._causes.of_completion(call).latest) != op:
+            own[CAUSE] = latest
+        self._record(kind, None, own, fields)
+        if call:
+            call.is_open_call = False
         self._operations.pop(op, None)
 
     def _record(
@@ -318,6 +345,7 @@ class Recorder:
         own: dict[str, Any],
         fields: Fields,
         carried: Context | str | None = None,
+        cause: Cause | None = None,
     ) -> tuple[int, Context | None]:
         """Writes one event, and only then updates the state.
 
@@ -325,6 +353,10 @@ class Recorder:
         """
         if fields and (filled := RESERVED & fields.keys()):
             raise ValueError(f"the recorder itself fills in {', '.join(sorted(filled))}")
+        if cause is not None and getattr(cause, "process", None) != self.process:
+            raise ValueError(
+                f"cause must come from the property cause of {self.process}'s recorder"
+            )
         with self._lock:
             if self._busy:
                 raise RuntimeError(
@@ -336,17 +368,38 @@ class Recorder:
                     raise ValueError("the recorder is closed")
                 if not self._in_sync:
                     self._open()
-                line, after, context = self._next(kind, name, own, fields, carried)
+                cause = self._choose_cause(kind, carried, cause)
+                line, after, context = self._next(kind, name, own, fields, carried, cause)
                 self._in_sync = False
                 self._write(line)
                 seq = self._state.seq
                 self._state = after
                 self._in_sync = True
+                if cause is not None:
+                    self._causes.advance(cause, kind, seq)
                 if kind in (Kind.CRASH, Kind.RESTART):
                     self._raft = None
+                    self._causes = Causes(self.process)
                 return seq, context
             finally:
                 self._busy = False
+
+    def _choose_cause(
+        self, kind: Kind, carried: Context | str | None, given: Cause | None
+    ) -> Cause | None:
+        """Returns the work that the next event begins or continues, if any."""
+        seq = self._state.seq
+        match kind:
+            case Kind.INVOKE:
+                return self._causes.begin(seq, {}, is_open_call=True)
+            case Kind.RECEIVE:
+                waiting = carried.waiting if isinstance(carried, Context) else {}
+                return self._causes.of_receive(seq, waiting)
+            case Kind.SEND:
+                return given or self.cause or self._causes.begin(seq, {})
+            case Kind.INTERNAL:
+                return given or self.cause
+        return None
 
     def _next(
         self,
@@ -355,6 +408,7 @@ class Recorder:
         own: dict[str, Any],
         fields: Fields,
         carried: Context | str | None = None,
+        cause: Cause | None = None,
     ) -> tuple[bytes, ClockState, Context | None]:
         """Returns the next event's line, and the state after it.
 
@@ -383,11 +437,13 @@ class Recorder:
             after = ClockState(seq + 1)
         else:
             raise ValueError("the pseudo-process nemesis records faults only")
-        if kind is Kind.SEND:
-            context = Context(self.process, f"{self.process}:{seq}", after.lamport, after.vclock)
-            row["message"] = context.message
+        if kind is Kind.SEND and cause:
+            row["message"] = message = f"{self.process}:{seq}"
+            context = Context(self.process, message, after.lamport, after.vclock, cause.waiting)
         elif kind is Kind.INVOKE:
             row["op"] = seq
+        if cause and cause.latest is not None and kind is not Kind.RECEIVE:
+            row[CAUSE] = cause.latest
         for column, value in own.items():
             if value is not None:
                 row[column] = _to_json_value(value)

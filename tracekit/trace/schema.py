@@ -13,6 +13,10 @@ VERSION = 1
 NEMESIS = "nemesis"
 """The pseudo-process of fault events. It takes no part in happens-before or in vector clocks."""
 
+CAUSE = "recorder.cause"
+TIMER = "recorder.timer"
+"""The columns that say what set an event off."""
+
 MAX_TIMESTAMP = 2**63 - 1
 """The largest clock value that is kept. Larger ones are skipped."""
 

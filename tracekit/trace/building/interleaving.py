@@ -17,8 +17,8 @@ from tracekit.base.arrays import (
 from tracekit.base.statements import Assumed
 from tracekit.errors import TracekitError
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
-from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.schema import CAUSE, NEMESIS, Kind
+from tracekit.trace.trace import Trace, without_columns
 
 CONCATENATE = "concatenate the files in order"
 MERGE = "add --order times to merge the files by time"
@@ -48,6 +48,7 @@ def number_by_time(
         if len(tied):
             doubts.append(_doubt_ties(run, int(tied[0])))
     merged = replace(run, seq=seq, inferred=(*run.inferred, *doubts[:1]))
+    merged = without_columns(merged, (CAUSE,))  # It refers to the old numbers.
     return _with_distinct_calls(merged, log_of_row)
 
 
