@@ -15,11 +15,12 @@ from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_values
 from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.run import Run
-from tracekit.trace.schema import KINDS, NEMESIS, Kind
+from tracekit.trace.schema import CAUSE, KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import find_vocabulary
 
 LOGICAL_CLOCKS = ("lamport", "vclock")
+NO_CAUSE = -1
 
 
 class Clocks:
@@ -34,6 +35,11 @@ class Clocks:
         self.index = index
         self.lamport = 0
         self.vector = [0] * (index + 1)
+
+    @property
+    def seq(self) -> int:
+        """The seq of the process's latest event."""
+        return self.vector[self.index] - 1
 
     def tick(self) -> None:
         """Advances both clocks for an event."""
@@ -89,6 +95,7 @@ class Recording:
         self.time_ns = array("q")
         self.true_time_ns = array("q")
         self.lamport = array("q")
+        self.cause = array("q")
         self.vclock = array("q")
         self.components = array("q")
 
@@ -106,12 +113,17 @@ class Recording:
         time_ns: int,
         true_time_ns: int,
         fields: Mapping[str, Any],
+        cause: int = NO_CAUSE,
     ) -> None:
-        """Records one event of a process, and ticks its clocks."""
+        """Records one event of a process, and ticks its clocks.
+
+        cause: the seq of the process's event that led to this one.
+        """
         clocks.tick()
         self._row(process, kind, name, true_time_ns, fields)
         self.time_ns.append(time_ns)
         self.lamport.append(clocks.lamport)
+        self.cause.append(cause)
         self.vclock.extend(clocks.vector)
         self.components.append(len(clocks.vector))
 
@@ -120,6 +132,7 @@ class Recording:
         self._row(NEMESIS, "fault", name, true_time_ns, fields)
         self.time_ns.append(0)
         self.lamport.append(0)
+        self.cause.append(NO_CAUSE)
         self.components.append(0)
 
     def _row(
@@ -158,6 +171,9 @@ class Recording:
             "lamport": Column(_int64(self.lamport), events),
             "vclock": ListColumn(offsets, Column(_int64(self.vclock)), events),
         }
+        causes = _int64(self.cause)
+        if (causes != NO_CAUSE).any():
+            columns[CAUSE] = Column(np.maximum(causes, 0), causes != NO_CAUSE)
         if (kinds == Kind.INVOKE).any():
             # The value column must exist even if every operation is a read that returned nothing.
             columns["value"] = Column(np.zeros(len(self), np.int64), np.zeros(len(self), np.bool_))
@@ -178,6 +194,7 @@ class History(Recording):
         time_ns: int,
         true_time_ns: int,
         fields: Mapping[str, Any],
+        cause: int = NO_CAUSE,
     ) -> None:
         if kind != "internal" or find_vocabulary((name or "").partition(".")[0]):
             super().event(process, clocks, kind, name, time_ns, true_time_ns, fields)

@@ -20,8 +20,9 @@ from reference_impls.runtime.effects import (
 )
 from reference_impls.runtime.network import Network
 from reference_impls.runtime.process import Process, Stable
-from reference_impls.runtime.recording import Recording
+from reference_impls.runtime.recording import NO_CAUSE, Recording
 from reference_impls.runtime.world import ChooseCrash
+from tracekit.trace.schema import TIMER
 
 NO_END_NS = 1 << 62
 
@@ -40,6 +41,7 @@ class Host:
     service_ns: the time that one step takes. Messages queue up at a slow machine.
     deadlines: when each timer expires, in true time.
     pending: when each timer's heap entry is due. This is never later than its deadline.
+    timer_causes: for each timer, the seq of the event that stands for the step that set it.
     choose_crash: decides whether it crashes within a step.
     is_torn: whether it is down after such a crash. Its process has then run further than its
         effects.
@@ -61,6 +63,7 @@ class Host:
         self.busy_until = 0
         self.deadlines: dict[str, int] = {}
         self.pending: dict[str, int] = {}
+        self.timer_causes: dict[str, int] = {}
         self.choose_crash: ChooseCrash | None = None
         self.is_torn = False
 
@@ -127,6 +130,10 @@ class Simulator:
         self.steps = 0
         self.stepping: Host
         self.cause: Cause = None
+        # A step's later rows are caused by its receive, its first note or its invoke. Until it has
+        # such a row, they are caused by its timer and by the step that set that.
+        self._cause_seq = NO_CAUSE
+        self._timer: str | None = None
         self.is_in_handler = False
         self.most_work = math.inf
 
@@ -186,6 +193,8 @@ class Simulator:
         self.steps += 1
         self.stepping = host
         self.cause = cause
+        self._timer = cause if isinstance(cause, str) and self.recording.has_messages else None
+        self._cause_seq = NO_CAUSE if self._timer is None else host.timer_causes[self._timer]
         if self.steps + self.messages > self.most_work:
             raise TooMuchWork
         self.is_in_handler = True
@@ -324,8 +333,10 @@ class Simulator:
     ) -> None:
         """Performs effects in order. `effects.py` explains how they become rows."""
         cause_recorded = False
+        timers = []
         for effect in effects:
             if isinstance(effect, SetTimer):
+                timers.append(effect.name)
                 self._arm(host, effect.name, self.now + int(effect.delay_ns / host.rate))
                 continue
             if isinstance(effect, Persist):
@@ -353,22 +364,39 @@ class Simulator:
                 self.on_done(host)
         if not cause_recorded and envelope is not None:
             self._record_cause(host, kind, envelope, _EMPTY_NOTE)
+        for name in timers:
+            host.timer_causes[name] = self._cause_seq
 
     def _record_cause(self, host: Host, kind: str, envelope: Envelope | None, note: Note) -> None:
         if envelope is None:
-            self._record(host, kind, note.name, note.fields)
+            self._record(host, kind, note.name, note.fields, is_cause=True)
             return
         if not self.recording.has_messages:
             self._announce(host, envelope.message.event)
             return
         host.clocks.merge(envelope.lamport, envelope.vector)
         fields = {"message": envelope.id, "peer": envelope.sender, **envelope.fields, **note.fields}
-        self._record(host, kind, envelope.message.event, fields)
+        self._record(host, kind, envelope.message.event, fields, is_cause=True)
 
-    def _record(self, host: Host, kind: str, name: str | None, fields: Mapping[str, Any]) -> None:
-        self.recording.event(
-            host.name, host.clocks, kind, name, host.clock(self.now), self.now, fields
-        )
+    def _record(
+        self,
+        host: Host,
+        kind: str,
+        name: str | None,
+        fields: Mapping[str, Any],
+        *,
+        is_cause: bool = False,
+    ) -> None:
+        """Records an event. With `is_cause`, it is the cause of the step's later events."""
+        has_cause = kind not in ("invoke", "crash")
+        if has_cause and self._timer is not None:
+            fields = {**fields, TIMER: self._timer}
+        cause = self._cause_seq if has_cause else NO_CAUSE
+        time_ns = host.clock(self.now)
+        self.recording.event(host.name, host.clocks, kind, name, time_ns, self.now, fields, cause)
+        if is_cause or kind == "invoke":
+            self._cause_seq = host.clocks.seq
+            self._timer = None
         if kind != "send":
             self._announce(host, name)
 

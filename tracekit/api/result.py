@@ -17,6 +17,7 @@ lazy from tracekit.order.cuts import Cut
 lazy from tracekit.report.figures import frames, subjects
 lazy from tracekit.report.figures.diagram import Diagram
 lazy from tracekit.report.figures.linearization import linearization_frame
+lazy from tracekit.report.figures.paths import path_frame
 lazy from tracekit.report.figures.scene import choose_scene
 lazy from tracekit.report.figures.subjects import find_snapshot, whole_run
 lazy from tracekit.report.html import write_report
@@ -95,6 +96,21 @@ class Result(RunResult):
         Raises TracekitError TK320 if the key has no such order, or none is found within the budget.
         """
         return linearization_frame(self, key)
+
+    def critical_path(self, call: int | str = "slowest") -> pd.DataFrame:
+        """The steps that led from a call's invoke to its response, as ``show --path`` lists them.
+
+        Each row leads from the event ``since`` to the event in its index. ``kind`` is ``message``,
+        ``process``, ``timer``, ``wait`` or ``unknown``. ``took_ns`` adds up to the call's latency,
+        and is ``estimated`` where only a round trip can be measured. ``call`` is the call that the
+        step works for, which may be another one or none after a wait. ``inferred`` marks steps
+        whose cause is not recorded. The other columns are ``process`` and ``text``.
+
+        call: the name or the row of one of the call's events.
+
+        Raises TracekitError TK310 if there is no such call, or it has no response.
+        """
+        return path_frame(whole_run(self), call)
 
     def plot(
         self,

@@ -1,6 +1,6 @@
 """tracekit show"""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -25,7 +25,11 @@ lazy from tracekit.analysis.causes import with_server_events
 lazy from tracekit.analysis.whole import analyze, title
 lazy from tracekit.analysis.withholding import withhold
 lazy from tracekit.base.words import clean, count, listed, wrapped
+lazy from tracekit.checks.request.requests import Requests, spans_recorded
+lazy from tracekit.checks.request.waterfall import waterfall
 lazy from tracekit.execution import Execution, Options
+lazy from tracekit.explain.paths.picture import draw_path
+lazy from tracekit.explain.paths.steps import SLOWEST, Paths
 lazy from tracekit.explain.why import explain
 lazy from tracekit.order.cuts import unjoined
 lazy from tracekit.order.global_states.expressions import fields_of, parse
@@ -40,11 +44,13 @@ lazy from tracekit.report.listing import listing
 lazy from tracekit.report.overview import overview
 lazy from tracekit.report.state.caveats import describe_caveats
 lazy from tracekit.report.state.text import format_state
+lazy from tracekit.report.waterfall import path_text
 lazy from tracekit.results import Violation
 lazy from tracekit.trace.schema import NEMESIS
 
 SHOWN_PROCESSES = 40
 """The most processes whose state is printed."""
+QUESTIONS = ("--around", "--at", "--why", "--path", "--where", "--possibly")
 ALWAYS_USED = ("--line", "--from", "--skew", "--budget")
 """The options of `analyze` that have an effect without ``--why``."""
 
@@ -57,6 +63,7 @@ BRIEF = Brief(
         "--around": "Show an event with its nearest causes and effects.",
         "--at": "Show the state of every process after an event.",
         "--why": "Explain why a response is allowed, or why it is not.",
+        "--path": "Follow a call through the servers, and time each step.",
         "--where": "List the events that match EXPR.",
         "--possibly": "Look for a global state in which EXPR is true.",
         "--browser": "Open the interactive report in a browser.",
@@ -72,7 +79,7 @@ BRIEF = Brief(
 @click.command(
     cls=GroupedCommand,
     groups={
-        "What to show": ("--around", "--at", "--why", "--where", "--possibly", "--browser"),
+        "What to show": (*QUESTIONS, "--browser"),
         **GROUPS,
     },
     brief=BRIEF,
@@ -84,6 +91,7 @@ Examples:
   tracekit show run.parquet --around n1.log:912
   tracekit show run.parquet --at n1:203               # every process's state after the event
   tracekit show history.edn --why history.edn:19      # why this response is allowed
+  tracekit show run.parquet --path slowest            # where this call's time went
   tracekit show run.parquet --where 'raft.role == "leader"'
   tracekit show run.parquet --where 'process == "n2" and 3 <= time < 4'
   tracekit show run.parquet --possibly 'count(raft.role == "leader" and up) >= 2'
@@ -123,6 +131,14 @@ Exit codes:
     ),
 )
 @click.option(
+    "--path",
+    metavar="EVENT",
+    help=(
+        "List the steps and messages that led to a call's response, with the time that each took. "
+        "Name one of the call's events as for --around, or say `slowest`."
+    ),
+)
+@click.option(
     "--where",
     metavar="EXPR",
     help=(
@@ -152,6 +168,7 @@ def command(
     traces: tuple[str, ...],
     around: str | None,
     why: str | None,
+    path: str | None,
     where: str | None,
     expression: str | None,
     browser: bool,
@@ -165,23 +182,16 @@ def command(
     Of the options that this command shares with `tracekit analyze`, all except --line, --from,
     --skew and --budget require --why. Only --why reads the configuration file.
     """
-    if at is not None and any(
-        question is not None for question in (around, why, where, expression)
-    ):
+    questions = zip(QUESTIONS, (around, at, why, path, where, expression), strict=True)
+    asked = [option for option, value in questions if value is not None]
+    if len(asked) > 1:
+        raise click.UsageError(f"{listed(asked)} cannot be combined")
+    if browser and set(asked) & {"--why", "--where", "--possibly"}:
         raise click.UsageError(
-            "--at cannot be combined with --around, --why, --where or --possibly"
-        )
-    if sum(question is not None for question in (around, where, expression)) > 1:
-        raise click.UsageError("--around, --where and --possibly cannot be combined")
-    if browser and (where is not None or expression is not None):
-        raise click.UsageError(
-            "--browser cannot be combined with --where or --possibly; the page has its own search"
+            f"--browser cannot be combined with {asked[0]}; the page has its own search and "
+            "explanations"
         )
     if why is not None:
-        if browser or any(question is not None for question in (around, where, expression)):
-            raise click.UsageError(
-                "--why cannot be combined with --around, --where, --possibly or --browser"
-            )
         return _explain(traces, why, settings)
     if unused := [option for option in given_options(settings) if option not in ALWAYS_USED]:
         raise click.UsageError(f"{unused[0]} requires --why")
@@ -191,7 +201,10 @@ def command(
     choices = with_lines(settings["from_"], settings["lines"])
     execution = Execution(read_one(traces, choices), Options(skew_ns=skew_ns))
     if browser:
-        _serve(execution, around or at, "--around" if at is None else "--at")
+        _serve(execution, around or at or path, asked[0] if asked else "")
+        return 0
+    if path is not None:
+        emit(path_text(_draw_path(execution, path), width(), style))
         return 0
     if at is not None:
         emit(_state_at(execution, at))
@@ -296,6 +309,17 @@ def _around(execution: Execution, event: str) -> str:
     )
 
 
+def _draw_path(execution: Execution, event: str) -> Mapping[str, Any]:
+    """Returns the waterfall of a call, or of a request if the run has only spans."""
+    if event != SLOWEST:
+        row_of(execution, event, "--path")
+    if len(execution.operations) or not spans_recorded(execution):
+        return draw_path(execution, execution.derive(Paths).find_call(event))
+    requests = execution.derive(Requests)
+    root = requests.find_slowest() if event == SLOWEST else requests.find_root(event)
+    return waterfall(requests, root).moment or {}
+
+
 def _state_at(execution: Execution, event: str) -> str:
     execution = with_server_events(execution, ())
     row = row_of(execution, event, "--at")
@@ -380,7 +404,12 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
 def _serve(execution: Execution, event: str | None, option: str) -> None:
     """Analyzes, and serves the page until Ctrl-C."""
     view = ""
-    if event is not None:
+    selected = []
+    if event is not None and option == "--path":
+        picture = _draw_path(execution, event)
+        selected = picture.get("events", [picture["spans"][0]["event"]])[:1]
+        view = f"#run?e={quote(selected[0], safe=':')}&tab=path"
+    elif event is not None:
         drawn = with_server_events(execution, ())
         name = drawn.trace.event(row_of(drawn, event, option))
         view = f"#run?e={quote(name, safe=':')}"
@@ -390,7 +419,9 @@ def _serve(execution: Execution, event: str | None, option: str) -> None:
             execution, progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})")
         )
         say("drawing")
-        server = ReportServer(Report(withhold(result), execution))
+        report = Report(withhold(result), execution)
+        report.selected = selected
+        server = ReportServer(report)
 
     with server, suppress(KeyboardInterrupt):
         emit(

@@ -331,8 +331,8 @@ class Recorder:
             raise ValueError(f"operation {op} is not open")
         named, call = self._operations[op]
         own = {**named, "op": op, "value": value}
-        if call and (latest := self._causes.of_completion(call).latest) != op:
-            own[CAUSE] = latest
+        if call and self.events > op + 1:  # Otherwise the invoke is the only possible cause.
+            own[CAUSE] = self._causes.of_completion(call).latest
         self._record(kind, None, own, fields)
         if call:
             call.is_open_call = False

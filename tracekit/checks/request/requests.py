@@ -6,6 +6,7 @@ import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, concat
+from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.order.spans import Family, SpanKind, combined, span_rows, text_codes
 from tracekit.trace.columns import Column, numbers_of
@@ -120,6 +121,21 @@ class Requests:
         kind = self.family.kind
         called: Bool = (kind == SpanKind.CLIENT) | (kind == SpanKind.PRODUCER)
         return called
+
+    def find_slowest(self) -> int:
+        """The root span of the request that took longest."""
+        return int(self.roots[np.argmax(self.took[self.roots])])
+
+    def find_root(self, event: str) -> int:
+        """The root of the span that an event begins or ends. Raises TracekitError TK310 otherwise."""
+        row = self.trace.row(event)
+        spans = np.flatnonzero((self.begin == row) | (self.finish == row))
+        if not len(spans):
+            raise TracekitError("TK310", f"{event} neither begins nor ends a span")
+        span = int(spans[0])
+        while self.family.caused_by[span] >= 0:
+            span = int(self.family.caused_by[span])
+        return span
 
     # Descriptions
 

@@ -1,0 +1,161 @@
+"""Words a call's path, as the picture ``waterfall`` that the terminal and the report draw."""
+
+from collections.abc import Sequence
+from itertools import accumulate
+from typing import Any
+
+import numpy as np
+
+from tracekit.analysis.causes.disturbances import Disturbances
+from tracekit.base.words import count, listed, rough_duration
+from tracekit.execution import Execution
+from tracekit.explain.paths.causes import NONE, Causes
+from tracekit.explain.paths.steps import Paths, Step, StepKind
+from tracekit.trace.schema import CAUSE
+
+MAX_BARS = 40
+"""The most steps shown. Those that took longest are kept."""
+
+PLACES = {
+    StepKind.MESSAGE: "in the network",
+    StepKind.PROCESS: "in processes",
+    StepKind.TIMER: "waiting for timers",
+    StepKind.WAIT: "waiting for other work",
+    StepKind.UNKNOWN: "in unknown steps",
+}
+
+
+def draw_path(execution: Execution, call: int) -> dict[str, Any]:
+    """Returns the waterfall of a call's steps, with the sentences that go with it."""
+    trace = execution.trace
+    steps = execution.derive(Paths).list_steps(call)
+    invoke = steps[0].start
+    completion = steps[-1].end
+    times = [step.took_ns or 0 for step in steps]
+    ends = list(accumulate(times))
+
+    # A simulated handler takes no time, and would only double the rows.
+    worth_showing = [
+        k for k, step in enumerate(steps) if times[k] or step.kind is not StepKind.PROCESS
+    ] or [0]
+    shown = sorted(sorted(worth_showing, key=lambda k: -times[k])[:MAX_BARS])
+    bars = [
+        {
+            "event": trace.event(steps[k].end),
+            "name": steps[k].text,
+            "note": _note(execution, steps[k], invoke),
+            "depth": 0,
+            "start": ends[k] - times[k],
+            "end": ends[k],
+            "took": times[k],
+            "own": times[k],
+            "failed": False,
+            "working": [[ends[k] - times[k], ends[k]]],
+        }
+        for k in shown
+    ]
+
+    title = f"{trace.event(invoke)}  {execution.text(completion)}"
+    sentences = [*_locate_time(steps), *_list_doubts(execution, steps)]
+    return {
+        "picture": "waterfall",
+        "title": title if steps[0].took_ns is None else f"{title}: {rough_duration(ends[-1])}",
+        "took": ends[-1],
+        "spans": bars,
+        "others": len(worth_showing) - len(shown),
+        "events": [trace.event(invoke), *(trace.event(step.end) for step in steps)],
+        "sentences": sentences + _describe_setbacks(execution, steps),
+    }
+
+
+def _note(execution: Execution, step: Step, invoke: int) -> str:
+    notes = ["estimated"] if step.shared_with else []
+    if step.call == NONE:
+        notes.append("other work")
+    elif step.call != invoke:
+        notes.append(f"for the call {execution.trace.event(step.call)}")
+    return ", ".join(notes)
+
+
+def _locate_time(steps: Sequence[Step]) -> list[str]:
+    """Names the longest step, and says how the time is divided."""
+    times = [step.took_ns or 0 for step in steps]
+    if len(steps) == 1 or not any(times):
+        return []
+    groups = [step.shared_with or [k] for k, step in enumerate(steps)]
+    longest = max(groups, key=lambda group: sum(times[k] for k in group))
+    took = rough_duration(sum(times[k] for k in longest))
+    names = listed([f'"{steps[k].text}"' for k in longest])
+    sentence = f"The longest step is {names}, with {took}."
+    if len(longest) > 1:
+        sentence = f"The steps {names} took longest, with {took} together."
+
+    totals = dict.fromkeys(PLACES, 0)
+    for step, time in zip(steps, times, strict=True):
+        totals[step.kind] += time
+    shares = [f"{rough_duration(time)} {PLACES[kind]}" for kind, time in totals.items() if time]
+    return [sentence, f"The call spent {listed(shares)}."]
+
+
+def _list_doubts(execution: Execution, steps: Sequence[Step]) -> list[str]:
+    """Says what the path does not know."""
+    trace = execution.trace
+
+    def name_processes(chosen: list[Step]) -> str:
+        return listed(
+            list(dict.fromkeys(trace.processes[trace.process[one.end]] for one in chosen))
+        )
+
+    doubts = []
+    if not len(execution.happens_before.receives):
+        doubts.append("No message links two processes, so the path cannot leave the caller.")
+    if inferred := [step for step in steps if step.is_inferred]:
+        doubts.append(
+            f"The path is inferred, because {CAUSE} is missing at {name_processes(inferred)}."
+        )
+    if unknown := [step for step in steps if step.kind is StepKind.UNKNOWN]:
+        doubts.append(
+            f"It stops in {name_processes(unknown)}, where the next message may be another call's."
+        )
+
+    bound_ns = execution.derive(Paths).clocks.bound_ns
+    if steps[0].took_ns is None:
+        doubts.append("The call has no times.")
+    elif any(step.shared_with for step in steps):
+        doubts.append(
+            "Only round trips are measured between different clocks, so their time is split "
+            "evenly. If the clocks agree, say how well with --skew."
+        )
+    elif bound_ns and len(steps) > 1:
+        doubts.append(
+            f"A message's time may be off by the clocks' skew, {rough_duration(bound_ns)}."
+        )
+    return doubts
+
+
+def _describe_setbacks(execution: Execution, steps: Sequence[Step]) -> list[str]:
+    """Names the call's lost messages, and the faults and elections that it met."""
+    trace = execution.trace
+    causes = execution.derive(Causes)
+    invoke = steps[0].start
+    completion = steps[-1].end
+    sentences = []
+
+    own = causes.list_effects(invoke)
+    sent_for_call = (causes.trigger[own] == invoke) | (trace.process[own] == trace.process[invoke])
+    lost = own[causes.is_unreceived[own] & sent_for_call]
+    if len(lost):
+        first = int(lost[np.argmin(execution.happens_before.lamport(lost))])
+        sentences.append(
+            f"No receive is recorded for {count(len(lost), 'message')} of the call, "
+            f"such as {trace.event(first)} ({execution.text(first)})."
+        )
+
+    # The times of faults come from yet another clock.
+    if execution.derive(Paths).clocks.bound_ns == 0:
+        involved = {trace.processes[code] for code in trace.process[own]}
+        involved |= {trace.processes[trace.process[step.end]] for step in steps}
+        involved |= {str(trace.fields(row).get("peer")) for row in lost[:MAX_BARS].tolist()}
+        if met := execution.derive(Disturbances).between(invoke, completion, involved):
+            sentences.append(f"During the call, {listed([one.clause for one in met])}.")
+    return sentences
