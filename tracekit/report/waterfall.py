@@ -67,7 +67,9 @@ def waterfall(picture: Mapping[str, Any], width: int, style: Style = plain) -> l
 
 def path_text(picture: Mapping[str, Any], width: int, style: Style = plain) -> str:
     """A waterfall between its title and its sentences."""
-    sentences = wrapped(clean(" ".join(picture.get("sentences", ()))), width)
+    sentences = [
+        line for one in picture.get("sentences", ()) for line in wrapped(clean(one), width)
+    ]
     lines = [clean(picture["title"]), "", *waterfall(picture, width, style), "", *sentences]
     return "\n".join(lines).rstrip()
 

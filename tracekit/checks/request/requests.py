@@ -8,7 +8,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, concat
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.order.spans import Family, SpanKind, combined, span_rows, text_codes
+from tracekit.order.spans import Family, SpanKind, combined, roots, span_rows, text_codes
 from tracekit.trace.columns import Column, numbers_of
 
 
@@ -132,10 +132,8 @@ class Requests:
         spans = np.flatnonzero((self.begin == row) | (self.finish == row))
         if not len(spans):
             raise TracekitError("TK310", f"{event} neither begins nor ends a span")
-        span = int(spans[0])
-        while self.family.caused_by[span] >= 0:
-            span = int(self.family.caused_by[span])
-        return span
+        root, _ = roots(self.family.caused_by)
+        return int(root[spans[0]])
 
     # Descriptions
 

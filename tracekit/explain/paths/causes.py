@@ -4,8 +4,9 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, mask_of, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, mask_of, order_by, ordinals
 from tracekit.execution import Execution
+from tracekit.order.spans import roots, text_codes
 from tracekit.trace.schema import CAUSE, TIMER, Kind
 
 NONE = -1
@@ -59,7 +60,7 @@ class Causes:
     @cached_property
     def root(self) -> Int64:
         """Shape (n,): the event at which each event's chain of causes begins."""
-        return _find_roots(self.parent)
+        return roots(self.parent)[0]
 
     @cached_property
     def trigger(self) -> Int64:
@@ -67,12 +68,12 @@ class Causes:
         timers = self._trace.get(TIMER)
         if timers is None:
             return self.root
-        return _find_roots(np.where(timers.filled, NONE, self.parent))
+        return roots(np.where(timers.filled, NONE, self.parent))[0]
 
     def list_effects(self, invoke: int) -> Int64:
         """Returns the rows of the invoke and of everything that it has caused."""
-        rows, roots = self._by_root
-        first, last = np.searchsorted(roots, [invoke, invoke + 1])
+        rows, sorted_roots = self._by_root
+        first, last = np.searchsorted(sorted_roots, [invoke, invoke + 1])
         return rows[first:last]
 
     @cached_property
@@ -86,13 +87,21 @@ class Causes:
         sends = self._execution.happens_before.edges().sources
         return self._trace.is_kind(Kind.SEND) & ~mask_of(sends, len(self._trace))
 
+    @cached_property
+    def is_retry(self) -> Bool:
+        """Shape (n,): the sends that repeat an earlier one of the same call."""
+        trace = self._trace
+        sends = np.flatnonzero(trace.is_kind(Kind.SEND) & (trace.kind[self.root] == Kind.INVOKE))
+        process = trace.process[sends]
+        index = self._execution.program_order.index[sends]
+        name, peer, timer = (
+            text_codes(trace, field, sends) + 1 for field in ("name", "peer", TIMER)
+        )
 
-def _find_roots(parent: Int64) -> Int64:
-    """Each round doubles the distance that is covered. O(n log depth)."""
-    root = np.where(parent == NONE, np.arange(len(parent)), parent)
-    for _ in range(len(parent).bit_length()):
-        further = root[root]
-        if np.array_equal(further, root):
-            break
-        root = further
-    return root
+        # A caller may try another server after its timer. Otherwise that would be a broadcast.
+        same_request = combine_codes(process, self.root[sends], name)
+        is_callers_timer = (timer > 0) & (process == trace.process[self.root[sends]])
+        tries_again = is_callers_timer & (ordinals(same_request, index) > 0)
+        same_message = combine_codes(self.parent[sends], name, peer)
+        repeats = (timer == 0) & (ordinals(same_message, index) > 0)
+        return mask_of(sends[tries_again | repeats], len(trace))

@@ -1,5 +1,6 @@
 """Words a call's path, as the picture ``waterfall`` that the terminal and the report draw."""
 
+from collections import Counter
 from collections.abc import Sequence
 from itertools import accumulate
 from typing import Any
@@ -11,11 +12,14 @@ from tracekit.base.words import count, listed, rough_duration
 from tracekit.execution import Execution
 from tracekit.explain.paths.causes import NONE, Causes
 from tracekit.explain.paths.steps import Paths, Step, StepKind
-from tracekit.trace.schema import CAUSE
+from tracekit.trace.schema import CAUSE, Kind
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary import describe
 
 MAX_BARS = 40
 """The most steps shown. Those that took longest are kept."""
 
+CALL_FIELDS = ("f", "key", "value", "txn")
 PLACES = {
     StepKind.MESSAGE: "in the network",
     StepKind.PROCESS: "in processes",
@@ -55,7 +59,9 @@ def draw_path(execution: Execution, call: int) -> dict[str, Any]:
         for k in shown
     ]
 
-    title = f"{trace.event(invoke)}  {execution.text(completion)}"
+    outcome = Kind(trace.kind[completion]).label
+    call_text = describe(_read_call(trace, invoke) | _read_call(trace, completion), outcome)
+    title = f"{trace.event(invoke)}  {call_text}"
     sentences = [*_locate_time(steps), *_list_doubts(execution, steps)]
     return {
         "picture": "waterfall",
@@ -68,27 +74,32 @@ def draw_path(execution: Execution, call: int) -> dict[str, Any]:
     }
 
 
+def _read_call(trace: Trace, row: int) -> dict[str, Any]:
+    values = {name: trace.columns[name].at(row) for name in CALL_FIELDS if name in trace}
+    return {name: value for name, value in values.items() if value is not None}
+
+
 def _note(execution: Execution, step: Step, invoke: int) -> str:
     notes = ["estimated"] if step.shared_with else []
     if step.call == NONE:
         notes.append("other work")
     elif step.call != invoke:
-        notes.append(f"for the call {execution.trace.event(step.call)}")
+        notes.append(f"set off by {execution.trace.event(step.call)}")
     return ", ".join(notes)
 
 
 def _locate_time(steps: Sequence[Step]) -> list[str]:
-    """Names the longest step, and says how the time is divided."""
+    """Names the step that took longest, and says how the time is divided."""
     times = [step.took_ns or 0 for step in steps]
     if len(steps) == 1 or not any(times):
         return []
-    groups = [step.shared_with or [k] for k, step in enumerate(steps)]
-    longest = max(groups, key=lambda group: sum(times[k] for k in group))
-    took = rough_duration(sum(times[k] for k in longest))
-    names = listed([f'"{steps[k].text}"' for k in longest])
-    sentence = f"The longest step is {names}, with {took}."
-    if len(longest) > 1:
-        sentence = f"The steps {names} took longest, with {took} together."
+    # Repeated steps count together, and so do those that are only timed together.
+    by_texts: Counter[tuple[str, ...]] = Counter()
+    for k, step in enumerate(steps):
+        by_texts[tuple(steps[one].text for one in step.shared_with or [k])] += times[k]
+    [(texts, took)] = by_texts.most_common(1)
+    names = listed([f'"{text}"' for text in texts])
+    sentence = f"The largest share, {rough_duration(took)}, went to {names}."
 
     totals = dict.fromkeys(PLACES, 0)
     for step, time in zip(steps, times, strict=True):

@@ -55,7 +55,6 @@ class Paths:
     """The paths of one run's calls. A call is an index into `Execution.operations`."""
 
     def __init__(self, execution: Execution) -> None:
-        self._execution = execution
         self._trace = execution.trace
         self._calls = execution.operations
         self._causes = execution.derive(Causes)
@@ -121,7 +120,7 @@ class Paths:
                 start=start,
                 end=end,
                 kind=kind,
-                text=self._describe(call, kind, start, end),
+                text=self._describe(kind, start, end),
                 took_ns=timing.times[position + 1] - timing.times[position] if timing else None,
                 shared_with=timing.shared.get(position, []) if timing else [],
                 call=self._find_owner(call, chain, position + 1),
@@ -143,7 +142,9 @@ class Paths:
         return Timing(readings, clocks)
 
     def _classify(self, chain: Chain, start: int, end: int) -> StepKind:
-        if self._trace.process[start] != self._trace.process[end]:
+        is_local = self._trace.process[start] == self._trace.process[end]
+        is_own_message = self._trace.kind[end] == Kind.RECEIVE and end not in chain.waits
+        if is_own_message or not is_local:
             return StepKind.MESSAGE
         if self._read(TIMER, end):
             return StepKind.TIMER
@@ -163,46 +164,30 @@ class Paths:
         is_open = other != NONE and calls.end[other] >= calls.start[call]
         return int(calls.invoke[other]) if is_open else NONE
 
-    def _describe(self, call: int, kind: StepKind, start: int, end: int) -> str:
-        """Returns ``n1 → n2 append``, ``in n2`` or ``c1 waits for its timer resend``."""
+    def _describe(self, kind: StepKind, start: int, end: int) -> str:
+        """Returns ``n1 → n2 append``, ``in n2`` or ``n1 waits for its election timer``."""
         trace = self._trace
         process = trace.processes[trace.process[end]]
-        name = self._read("name", end)
-        retries = ", then retries" if self._is_retry(call, end) else ""
+        if self._causes.is_retry[end]:
+            return f"{process} waits, then retries"
         match kind:
             case StepKind.MESSAGE:
                 sender = trace.processes[trace.process[start]]
-                return f"{sender} → {process} {self._read('name', start) or name}".rstrip()
+                message = self._read("name", start) or self._read("name", end)
+                return f"{sender} → {process} {message}".rstrip()
             case StepKind.TIMER:
-                return f"{process} waits for its timer {self._read(TIMER, end)}{retries}"
+                timer = self._read(TIMER, end)
+                return f"{process} waits for {'a' if timer.isdigit() else f'its {timer}'} timer"
             case StepKind.UNKNOWN:
                 return f"in {process}, or waiting for others"
             case StepKind.WAIT if trace.kind[end] == Kind.RECEIVE:
+                message = self._read("name", end) or "a message"
                 sender = self._read("peer", end)
-                return f"{process} waits for {name or 'a message'}{sender and f' from {sender}'}"
+                return f"{process} waits for {message} from {sender or 'an unknown sender'}"
             case StepKind.WAIT:
                 return f"{process} waits for other work"
-        if retries:
-            return f"{process} waits{retries}"
-        is_named = trace.kind[end] == Kind.INTERNAL and name
-        return f"in {process}, until {name}" if is_named else f"in {process}"
-
-    def _is_retry(self, call: int, row: int) -> bool:
-        """Whether a send repeats an earlier one for the same call."""
-        trace = self._trace
-        invoke = self._calls.invoke[call]
-        if trace.kind[row] != Kind.SEND or self._causes.root[row] != invoke:
-            return False
-        own = self._causes.list_effects(invoke)
-        own = own[(trace.process[own] == trace.process[row]) & (trace.seq[own] < trace.seq[row])]
-        # After a timer, the caller may try another server. Otherwise that is a broadcast.
-        may_switch = trace.process[row] == trace.process[invoke] and self._read(TIMER, row)
-        compared = ("name",) if may_switch else ("name", "peer")
-        return any(
-            all(self._read(field, send) == self._read(field, row) for field in compared)
-            and (may_switch or self._causes.parent[send] == self._causes.parent[row])
-            for send in own[trace.kind[own] == Kind.SEND].tolist()
-        )
+        name = trace.kind[end] == Kind.INTERNAL and self._read("name", end)
+        return f"in {process}, until {name}" if name else f"in {process}"
 
     def _read(self, name: str, row: int) -> str:
         column = self._trace.get(name)

@@ -6,6 +6,7 @@ It has articles for the reader, and events and findings for the diagram.
 import json
 import os
 import re
+import sys
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -56,6 +57,7 @@ from tracekit.report.html.lines_privacy import (
 )
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
+from tracekit.report.html.paths import draw_paths
 from tracekit.report.html.snapshots import SnapshotList
 from tracekit.report.html.stall import StallArticle
 from tracekit.report.html.states import pack_state
@@ -102,6 +104,7 @@ class Report:
     ----------
     arguments: what makes a command read this run again.
     which_lines: which original lines the page may have (`lines_privacy.CHOICES`).
+    selected: the events that the page opens at.
     has_failed_test: whether the run's own tester has failed it.
     """
 
@@ -121,6 +124,7 @@ class Report:
         is_joined = ", " in path and not os.path.lexists(path)
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
         self.which_lines = "used"
+        self.selected: Sequence[str] = ()
         self.has_failed_test = bool(find_test_failure(result))
 
     @cached_property
@@ -466,11 +470,10 @@ class Report:
         result = replace(self.result, checks=tuple(self.checks))
         return [json.dumps(one) for one in explanations(result, self.execution, self.articles)]
 
-    def _pack_explanations(self, size: int) -> str:
-        """Packs as many explanations as fit into `size` characters before they are compressed."""
-        ends = accumulate(map(len, self._explanations))
-        kept = [one for one, end in zip(self._explanations, ends, strict=True) if end <= size]
-        return compress(f"[{','.join(kept)}]".encode()) if kept else ""
+    @cached_property
+    def _paths(self) -> list[str]:
+        paths = draw_paths(self.execution, self.articles, self.selected)
+        return [json.dumps(plain(one, sys.maxsize), separators=(",", ":")) for one in paths]
 
     def data(self, size: int = SIZE, asked: Sequence[str] = ()) -> dict[str, Any]:
         """Everything that the diagram needs (``page.schema.json``), in about `size` characters.
@@ -519,7 +522,8 @@ class Report:
             "faults": faults(columns.execution, columns.number),
             "state": pack_state(columns, size // 4),
             "charts": self.charts,
-            "explanations": self._pack_explanations(size // 3),
+            "explanations": _pack_first(self._explanations, size // 3),
+            "paths": _pack_first(self._paths, size // 6),
             "show": shell.command("show", *self.arguments),
             "quoted": _quoted_events(execution.trace.processes),
         }
@@ -606,6 +610,13 @@ class Report:
             if self.compared
             else []
         )
+
+
+def _pack_first(values: Sequence[str], size: int) -> str:
+    """Packs as many JSON values as fit into `size` characters before they are compressed."""
+    ends = accumulate(map(len, values))
+    kept = [one for one, end in zip(values, ends, strict=True) if end <= size]
+    return compress(f"[{','.join(kept)}]".encode()) if kept else ""
 
 
 def _quoted_events(processes: Sequence[str]) -> list[list[int | str]]:

@@ -152,7 +152,7 @@ export class Dock {
   togglePlay() {
     const { report } = this;
     if (this.#timer || !report.finding) return this.pause();
-    report.showView("lanes");
+    report.showLanes();
     if (this.#position === report.run.events.count - 1) report.navigation.moveTo(0);
     return this.#scheduleTick();
   }

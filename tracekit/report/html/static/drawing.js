@@ -284,3 +284,18 @@ export function drawCone(s, path) {
     if (from && to) arrow(pen, s.x(ends[0]), from.wire, s.x(ends[1]), to.wire, true, 6);
   }
 }
+
+/** Draws the path of a call, and that of the write that it missed. @param {Scene} s @param {number[][]} trails */
+export function drawTrails(s, trails) {
+  const { pen, colours, events } = s;
+  pen.lineWidth = 3.5;
+  trails.forEach((trail, k) => {
+    s.legend.add(k ? "missedPath" : "callPath");
+    pen.strokeStyle = pen.fillStyle = k ? colours.cause : colours.focus;
+    for (let step = 1; step < trail.length; step++) {
+      const ends = [trail[step - 1], trail[step]];
+      const [from, to] = ends.map((event) => s.lane.get(events.process[event]));
+      if (from && to) arrow(pen, s.x(ends[0]), from.wire, s.x(ends[1]), to.wire, from !== to, from === to ? 0 : 4);
+    }
+  });
+}

@@ -1,9 +1,9 @@
 // @ts-check
-// The main view of an article. It shows one thing at a time: the family's picture, the lanes, or the details.
+// The main view of an article. It shows one thing at a time: the family's picture, the lanes, a call's path with them, or the details.
 
 import { button, el, svg } from "./dom.js";
 
-/** @typedef {"picture" | "lanes" | "details"} View */
+/** @typedef {"picture" | "lanes" | "path" | "details"} View */
 
 /** What a picture's caption and legend take, in pixels. */
 const CAPTION_HEIGHT = 62;
@@ -22,6 +22,8 @@ export class Frame {
   /** The view that the article opens with. @type {View} */
   usual = "lanes";
   picture = el("section", { class: "moment" });
+  paths = el("section", { class: "paths", "aria-label": "The path of a call" });
+  hasPaths = false;
   stage = el("section", { class: "stage", "aria-label": "The run" });
   /** @type {HTMLElement | null} */
   #body = null;
@@ -42,6 +44,7 @@ export class Frame {
     this.#tabs = {
       picture: button("", () => choose("picture")),
       lanes: button("All processes", () => choose("lanes")),
+      path: button("Path", () => choose("path"), { title: "The steps and messages that led to a call's response" }),
       details: button("Details", () => choose("details")),
     };
     this.#tools = tools;
@@ -62,7 +65,7 @@ export class Frame {
   moveTo(article) {
     this.#body = article.querySelector(".body");
     this.#details = article.querySelector(".body .more");
-    this.#body?.prepend(this.#bar, this.picture, this.stage);
+    this.#body?.prepend(this.#bar, this.paths, this.picture, this.stage);
     this.#footer.style.minHeight = "";
     this.picture.replaceChildren();
     this.show("lanes");
@@ -89,6 +92,7 @@ export class Frame {
   /** Returns the view with this name, or the lanes if the article has none. @param {string} name @returns {View} */
   findView(name) {
     if (name === "picture" && this.#pictureName) return name;
+    if (name === "path" && this.hasPaths) return name;
     if (name === "details" && this.#details) return name;
     return "lanes";
   }
@@ -98,9 +102,10 @@ export class Frame {
     this.view = view;
     const name = this.#pictureName;
     this.picture.hidden = view !== (name ? "picture" : "lanes");
-    this.stage.hidden = view !== "lanes";
+    this.paths.hidden = view !== "path";
+    this.stage.hidden = view !== "lanes" && view !== "path";
     this.#tools.hidden = view === "details";
-    for (const tool of this.#tools.children) tool.toggleAttribute("hidden", view !== "lanes" && !["PNG", "SVG"].includes(tool.textContent ?? ""));
+    for (const tool of this.#tools.children) tool.toggleAttribute("hidden", this.stage.hidden && !["PNG", "SVG"].includes(tool.textContent ?? ""));
     if (this.#details) this.#details.hidden = view !== "details";
 
     this.#tabs.picture.textContent = name;

@@ -63,6 +63,6 @@ function pressInRun(key, report) {
   const action = key.shiftKey && WALKS[key.key] ? () => report.navigation.walk(...WALKS[key.key]) : actions[key.key];
   if (!action) return;
   key.preventDefault();
-  if ("+-,.wtx".includes(key.key) || (key.shiftKey && WALKS[key.key])) report.showView("lanes");
+  if ("+-,.wtx".includes(key.key) || (key.shiftKey && WALKS[key.key])) report.showLanes();
   action();
 }

@@ -90,7 +90,7 @@ export class Navigation {
 
   /** Zooms to an event, or to a period with the cursor at its end. @param {number} start @param {number} end */
   visit(start, end) {
-    this.report.showView("lanes");
+    this.report.showLanes();
     this.#viewport.around(start, end);
     if (start < end) this.moveTo(end, start);
     else if (this.cone?.event !== end) this.choose(end);

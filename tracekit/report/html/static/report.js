@@ -18,6 +18,7 @@ import { Minimap } from "./minimap.js";
 import { Navigation } from "./navigation.js";
 import { note } from "./note.js";
 import { pause } from "./packing.js";
+import { callOf, chooseCall, drawPaths, listPaths, summarizePath } from "./paths.js";
 import { record } from "./record.js";
 import { openRun } from "./run.js";
 import { saveEvents, savePng, saveSvg } from "./save.js";
@@ -59,6 +60,8 @@ export class Report {
   listed = "";
   /** The order or job that the article of ids shows, if that is open. */
   shownId = "";
+  /** The invocation of the call whose path is shown. */
+  call = "";
   /** What the user has chosen within the picture, such as its key. */
   choice = new URLSearchParams();
 
@@ -119,7 +122,7 @@ export class Report {
       });
       this.minimap = new Minimap(this.run, this.viewport, (id) => { location.hash = `#${id}`; });
       this.minimap.root.addEventListener("pointerdown", () => {
-        this.showView("lanes");
+        this.showLanes();
         this.viewport?.keepOnly(null);
       }, { capture: true });
       await pause();
@@ -229,7 +232,7 @@ export class Report {
 
   /** Selects an event in the lanes. @param {number} event */
   #pick(event) {
-    this.showView("lanes");
+    this.showLanes();
     if (this.navigation.cone?.event !== event) this.navigation.pick(this.run.events.name(event));
   }
 
@@ -263,7 +266,10 @@ export class Report {
   async #charts() {
     const place = /** @type {HTMLElement | null} */ (this.article.querySelector(".charts"));
     const run = this.articles.find((article) => article.dataset.check === "run");
-    if (place) await drawCharts(this.data.charts, place, this.run.theme, (event) => { location.hash = `#${run?.id}?e=${encodeURIComponent(event)}`; });
+    if (place) await drawCharts(this.data.charts, place, this.run.theme, (event) => {
+      const tab = this.run.paths.size && callOf(this.run.events, this.run.events.find(event)) ? "&tab=path" : "";
+      location.hash = `#${run?.id}?e=${encodeURIComponent(event)}${tab}`;
+    });
   }
 
   /** Makes room for the story, in the lanes and in its list. */
@@ -297,6 +303,8 @@ export class Report {
     this.dock.restore(view, hasLogs && Boolean(this.finding.healthy));
     this.dock.state.logs.asked = findEntryInQuestion(this.finding);
     this.dock.state.logs.first = null;
+    this.frame.hasPaths = run.paths.size > 0;
+    this.call = callOf(run.events, run.events.find(view.get("call") ?? "")) || chooseCall(run, this.finding);
     this.#listen();
     this.navigation.restore(view);
     this.#restoreView(view);
@@ -305,8 +313,10 @@ export class Report {
     if (!view.size) this.#revealCulprit();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
     const { cursor, isRoaming } = this.navigation;
-    if (viewport.kept) viewport.fit();
+    this.#showPaths();
+    if (viewport.kept && this.frame.view !== "path") viewport.fit();
     else if (from >= 0 && to >= 0) viewport.show(viewport.axis.x[from], viewport.axis.x[to]);
+    else if (viewport.trails.length) this.#fitPaths();
     else if (isRoaming && cursor.event >= 0) viewport.around(cursor.event);
     else viewport.fit();
     viewport.paint();
@@ -336,9 +346,32 @@ export class Report {
     if (!viewport || !this.finding || view === this.frame.view) return;
     this.frame.show(view);
     this.navigation.followTab();
+    this.#showPaths();
     viewport.show(viewport.window[0], viewport.window[1]);
+    if (view === "path") this.#fitPaths();
     viewport.paint();
     this.changed();
+  }
+
+  /** Draws the paths in their tab, and marks them in the lanes there or while their call is selected. */
+  #showPaths() {
+    const { run, frame, viewport, navigation } = /** @type {any} */ (this);
+    const isOpen = frame.view === "path";
+    const isSelected = callOf(run.events, navigation.cone?.event ?? -1) === this.call;
+    const paths = isOpen || isSelected ? listPaths(run, this.call) : [];
+    const trails = paths.map((path) => path.events.map((name) => run.events.find(name)));
+    viewport.trails = trails.filter((trail) => !trail.includes(-1));
+    frame.paths.replaceChildren(...(isOpen ? drawPaths(run, this.call, frame.measureRoom().width, (name) => navigation.pick(name)) : []));
+  }
+
+  #fitPaths() {
+    const events = this.viewport?.trails.flat() ?? [];
+    if (events.length) this.viewport?.around(Math.min(...events), Math.max(...events), 4);
+  }
+
+  /** Opens the lanes, unless they are in sight. */
+  showLanes() {
+    if (this.frame.stage.hidden) this.showView("lanes");
   }
 
   #listen() {
@@ -408,7 +441,11 @@ export class Report {
   showSelection() {
     const { cone, second } = this.navigation;
     this.viewport?.select(cone, second);
-    this.why.replaceChildren(...(cone ? allowed(this.run, cone.event, (name) => this.navigation.pick(name)) : []));
+    const call = callOf(this.run.events, cone?.event ?? -1);
+    this.call = call || this.call;
+    this.#showPaths();
+    this.why.replaceChildren(...(cone ? allowed(this.run, cone.event, (name) => this.navigation.pick(name)) : []),
+      ...summarizePath(this.run, call, () => this.showView("path")));
   }
 
   /** Brings every panel to the cursor. */
@@ -505,7 +542,7 @@ export class Report {
     const found = inEvents.found.length ? inEvents.found : inLines.events;
     const problem = inLines.lines ? "" : inEvents.problem;
     if (inLines.lines && query.trim()) this.dock.showPane("Lines");
-    if (found.length) this.showView("lanes");
+    if (found.length) this.showLanes();
     viewport.found = query.trim() ? new EventSet(events.count, found) : null;
     viewport.draw();
     this.#placeLog();
@@ -537,6 +574,7 @@ export class Report {
     this.navigation.save(view);
     const leadsToLanes = viewport.kept && view.has("e"); // an event without a range does
     if (this.frame.view !== this.frame.usual || leadsToLanes) view.set("tab", this.frame.view);
+    if (this.frame.view === "path") view.set("call", this.call);
     this.dock.save(view);
     if (viewport.axisName === "time") view.set("axis", "time");
     run.types.save(view);
@@ -550,6 +588,7 @@ export class Report {
     this.run.theme = theme();
     this.viewport.broken = this.finding?.verdict === "unknown" ? this.run.theme.unknown : this.run.theme.violated;
     this.showStep();
+    this.#showPaths();
     this.showCursor();
     this.#resize();
     this.viewport.show(this.viewport.window[0], this.viewport.window[1]); // the zoom counts in pixels

@@ -6,6 +6,7 @@ import { MessageTypes } from "./arrows.js";
 import { Events, FAULT } from "./events.js";
 import { Ids } from "./ids.js";
 import { integers, pause } from "./packing.js";
+import { readPaths } from "./paths.js";
 import { openState } from "./state.js";
 import { theme } from "./theme.js";
 
@@ -41,6 +42,7 @@ export async function openRun(data) {
     ids: data.ids && (await Ids.open(data.ids)),
     instances: /** @type {Map<string, string>} */ (new Map(data.instances)),
     types: await MessageTypes.open(data.types),
+    paths: await readPaths(data.paths),
     explanations: await readExplanations(data.explanations) };
 }
 

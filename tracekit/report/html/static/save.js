@@ -33,8 +33,8 @@ export function saveSvg(name, viewport, frame) {
  */
 function paintView(viewport, frame, zoom, createPen) {
   const lanes = el("div", { class: "bleed", style: `width: ${viewport.canvas.clientWidth}px; height: ${viewport.canvas.clientHeight}px` });
-  const copy = (/** @type {Element} */ part) => (part === frame.stage ? [lanes, part.querySelector(".legend")?.cloneNode(true)] : part.firstChild?.cloneNode(true));
-  const shown = [frame.picture, frame.stage].filter((part) => part.offsetHeight && part.style.visibility !== "hidden");
+  const copy = (/** @type {Element} */ part) => (part === frame.stage ? [lanes, part.querySelector(".legend")?.cloneNode(true)] : [...part.children].map((child) => child.cloneNode(true)));
+  const shown = [frame.paths, frame.picture, frame.stage].filter((part) => part.offsetHeight && part.style.visibility !== "hidden");
   const sheet = el("div", { class: "sheet", style: `max-width: ${frame.measureRoom().width}px` }, shown.sort((a, b) => a.offsetTop - b.offsetTop).map(copy));
   frame.stage.after(sheet);
   const { left, top, width, height } = sheet.getBoundingClientRect();

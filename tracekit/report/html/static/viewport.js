@@ -6,7 +6,7 @@ import { orderAxis, storyAxis, timeAxis } from "./axis.js";
 import { FAULT_ROW, drawFaults, drawHoldings, drawPhases, listBandOwners } from "./bands.js";
 import { placeClocks } from "./clocks.js";
 import { el, shortened, timeText } from "./dom.js";
-import { drawCone, drawDensity, drawEvents, drawTooltip, findOpenCall, makeHiddenTest, placeOperations } from "./drawing.js";
+import { drawCone, drawDensity, drawEvents, drawTooltip, drawTrails, findOpenCall, makeHiddenTest, placeOperations } from "./drawing.js";
 import { crossing, cutAt, drawCut, passes, reserveCut } from "./cut.js";
 import { drawCursor } from "./cursor.js";
 import { search } from "./events.js";
@@ -57,6 +57,8 @@ export class Viewport {
   second = -1;
   /** @type {number[]} */
   path = [];
+  /** The paths of calls, each as its events. @type {number[][]} */
+  trails = [];
   /** @type {import("./cut.js").Cut | null} */
   cut = null;
   /** The messages that cross the cut. @type {any} */
@@ -224,12 +226,12 @@ export class Viewport {
     return Math.max(...all) - Math.min(...all) <= MAX_FITTED ? all : [...steps, ...sides];
   }
 
-  /** Shows an event, or a range of them, with its neighbors. @param {number} event @param {number} last */
-  around(event, last = event) {
+  /** Shows an event, or a range of them, with its neighbors. @param {number} event @param {number} last @param {number} neighbors at least */
+  around(event, last = event, neighbors = 40) {
     this.keepOnly(null);
     this.#active.clear();
     const { reach } = this.axis;
-    const margin = Math.max(40, Math.round((last - event) / 8));
+    const margin = Math.max(neighbors, Math.round((last - event) / 8));
     this.show(reach[Math.max(0, event - margin)], reach[Math.min(reach.length - 1, last + margin)]);
   }
 
@@ -354,7 +356,7 @@ export class Viewport {
   /** The selected events' processes matter most, then those that act or fail during the story. @param {number} process */
   #interest(process) {
     const { events } = this.run;
-    if ([this.cone?.event ?? -1, this.second].some((event) => events.process[event] === process)) return 2;
+    if ([this.cone?.event ?? -1, this.second, ...this.trails.flat()].some((event) => events.process[event] === process)) return 2;
     if (this.nearby.some(({ event }) => this.run.laneOf(event) === process)) return 1;
     if (this.kept) return Number(!this.run.clients.has(process)); // only servers have terms and faults to show
     const steps = this.story.map((step) => step.event);
@@ -480,6 +482,7 @@ export class Viewport {
     ownOperations.draw();
     drawEvents(s, shown);
     drawCone(s, this.path);
+    drawTrails(s, this.trails);
     if (this.cut) drawCut(s, this.cut, this.crossing);
     drawAround(s, this.nearby);
     writeClocks?.();
