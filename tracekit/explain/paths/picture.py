@@ -157,9 +157,9 @@ def _describe_setbacks(execution: Execution, steps: Sequence[Step]) -> list[str]
     lost = own[causes.is_unreceived[own] & sent_for_call]
     if len(lost):
         first = int(lost[np.argmin(execution.happens_before.lamport(lost))])
+        others = f" and {count(len(lost) - 1, 'other message')}" if len(lost) > 1 else ""
         sentences.append(
-            f"No receive is recorded for {count(len(lost), 'message')} of the call, "
-            f"such as {trace.event(first)} ({execution.text(first)})."
+            f"No receive is recorded for {trace.event(first)} ({execution.text(first)}){others}."
         )
 
     # The times of faults come from yet another clock.

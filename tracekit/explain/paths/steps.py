@@ -14,6 +14,7 @@ from tracekit.explain.paths.chain import Chain, Chains
 from tracekit.explain.paths.timing import Clocks, Timing
 from tracekit.history.operations import Outcome
 from tracekit.trace.schema import TIMER, Kind
+from tracekit.vocabulary import find_vocabulary
 
 SLOWEST = "slowest"
 
@@ -173,7 +174,7 @@ class Paths:
         match kind:
             case StepKind.MESSAGE:
                 sender = trace.processes[trace.process[start]]
-                message = self._read("name", start) or self._read("name", end)
+                message = self._name(start) or self._name(end)
                 return f"{sender} → {process} {message}".rstrip()
             case StepKind.TIMER:
                 timer = self._read(TIMER, end)
@@ -181,13 +182,18 @@ class Paths:
             case StepKind.UNKNOWN:
                 return f"in {process}, or waiting for others"
             case StepKind.WAIT if trace.kind[end] == Kind.RECEIVE:
-                message = self._read("name", end) or "a message"
+                message = self._name(end) or "a message"
                 sender = self._read("peer", end)
                 return f"{process} waits for {message} from {sender or 'an unknown sender'}"
             case StepKind.WAIT:
                 return f"{process} waits for other work"
-        name = trace.kind[end] == Kind.INTERNAL and self._read("name", end)
+        name = trace.kind[end] == Kind.INTERNAL and self._name(end)
         return f"in {process}, until {name}" if name else f"in {process}"
+
+    def _name(self, row: int) -> str:
+        """Returns an event's name without the prefix of a known protocol."""
+        domain, _, rest = self._read("name", row).partition(".")
+        return rest if rest and find_vocabulary(domain) else self._read("name", row)
 
     def _read(self, name: str, row: int) -> str:
         column = self._trace.get(name)

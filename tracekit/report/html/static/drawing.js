@@ -291,7 +291,7 @@ export function drawTrails(s, trails) {
   pen.lineWidth = 3.5;
   trails.forEach((trail, k) => {
     s.legend.add(k ? "missedPath" : "callPath");
-    pen.strokeStyle = pen.fillStyle = k ? colours.cause : colours.focus;
+    pen.strokeStyle = pen.fillStyle = k ? colours.pink : colours.focus;
     for (let step = 1; step < trail.length; step++) {
       const ends = [trail[step - 1], trail[step]];
       const [from, to] = ends.map((event) => s.lane.get(events.process[event]));

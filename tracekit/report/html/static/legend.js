@@ -46,7 +46,7 @@ const SYMBOLS = {
   past: ["happens before", () => line("M1 7H21", "past", "stroke-width: 3")],
   future: ["happens after", () => line("M1 7H21", "future", "stroke-width: 3")],
   callPath: ["path of the call", () => line(FILLED_ARROW, "focus", "stroke-width: 3")],
-  missedPath: ["path of the missed write", () => line(FILLED_ARROW, "cause", "stroke-width: 3")],
+  missedPath: ["path of the missed write", () => line(FILLED_ARROW, "pink", "stroke-width: 3")],
   own: ["self time", () => box("fill: var(--focus)")],
   waiting: ["waiting for a child span", () => box("fill: var(--select); stroke: var(--line-strong)")],
 };

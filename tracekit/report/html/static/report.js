@@ -314,7 +314,8 @@ export class Report {
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
     const { cursor, isRoaming } = this.navigation;
     this.#showPaths();
-    if (viewport.kept && this.frame.view !== "path") viewport.fit();
+    if (this.frame.view === "path") this.#fitPaths();
+    if (viewport.kept) viewport.fit();
     else if (from >= 0 && to >= 0) viewport.show(viewport.axis.x[from], viewport.axis.x[to]);
     else if (viewport.trails.length) this.#fitPaths();
     else if (isRoaming && cursor.event >= 0) viewport.around(cursor.event);
@@ -365,8 +366,11 @@ export class Report {
   }
 
   #fitPaths() {
-    const events = this.viewport?.trails.flat() ?? [];
-    if (events.length) this.viewport?.around(Math.min(...events), Math.max(...events), 4);
+    const viewport = /** @type {Viewport} */ (this.viewport);
+    const events = viewport.trails.flat();
+    if (!events.length) return;
+    viewport.unfolded = events;
+    viewport.around(Math.min(...events), Math.max(...events), 4);
   }
 
   /** Opens the lanes, unless they are in sight. */

@@ -59,6 +59,8 @@ export class Viewport {
   path = [];
   /** The paths of calls, each as its events. @type {number[][]} */
   trails = [];
+  /** The events that the axis treats like the story's. @type {number[]} */
+  unfolded = [];
   /** @type {import("./cut.js").Cut | null} */
   cut = null;
   /** The messages that cross the cut. @type {any} */
@@ -114,7 +116,7 @@ export class Viewport {
 
   /** Computes an axis unless it is cached. O(events). @param {string} name @param {Step[]} story */
   prepareAxis(name, story) {
-    const steps = listStepsAndArrows({ story, events: this.run.events });
+    const steps = [...listStepsAndArrows({ story, events: this.run.events }), ...(story.length ? this.unfolded : [])];
     const key = name === "order" ? `order ${steps.join()} ${this.kept}` : name;
     if (!this.axes.has(key)) {
       if (this.axes.size > 3) this.axes.clear(); // each takes as much memory as the times of all events
@@ -154,6 +156,7 @@ export class Viewport {
   /** @param {Step[]} story @param {string} broken the colour of the steps that break the rule */
   setStory(story, broken) {
     this.story = story;
+    this.unfolded = [];
     this.#active.clear();
     this.broken = broken;
     this.current = -1;

@@ -37,7 +37,7 @@ export function draw({ title, took, spans, others, sentences }, data) {
   };
   const ticks = d3.ticks(0, took, Math.max(1, Math.floor((right - left) / 120)));
   const height = TOP + rowHeight * spans.length + 4;
-  const longest = sentences ? sentences[0] : spans.length > 1 && `${most.name} has the longest self time: ${duration(most.own)}.`;
+  const longest = sentences ? sentences.join(" ") : spans.length > 1 && `${most.name} has the longest self time: ${duration(most.own)}.`;
   const notes = [longest, spans.some((span) => span.failed) && "Red spans failed.", others && `${plural(others, sentences ? "shorter step" : "shorter span")} ${others > 1 ? "are" : "is"} not shown.`];
   return el("figure", { class: "leading", "data-tab": "Critical path", "data-help": "These are the spans that the request waited for." }, el("figcaption", {}, traced(title), el("span", {}, traced(notes.filter(Boolean).join(" ")))),
     svg("svg", { width, height, class: "operations" },
@@ -46,7 +46,7 @@ export function draw({ title, took, spans, others, sentences }, data) {
       columns.map(({ name }, column) => svg("text", { class: "name", x: columnEnd(column), y: 12, "text-anchor": "end" }, name)),
       spans.map(row),
       spans.map((span, k) => badgeAt(data, span.event, BADGE_WIDTH / 2, TOP + ROW * (k + 0.5)))),
-    sentences ? el("p", {}, traced(sentences.slice(1).join(" "))) : legend(["own", spans.length > 1 && "waiting"]));
+    !sentences && legend(["own", spans.length > 1 && "waiting"]));
 }
 
 /** A span may be on the path for only a part of its time, such as until it has queued a job. @param {Span[]} spans */

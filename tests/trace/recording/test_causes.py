@@ -1,0 +1,145 @@
+"""The Recorder names each event's cause, although requests interleave."""
+
+import asyncio
+import json
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from contextvars import Context
+
+import pytest
+
+import tracekit
+from tracekit import Recorder
+
+
+@pytest.fixture
+def recorders(tmp_path):
+    with ExitStack() as stack:
+        names = ("c1", "c2", "n1", "n2", "n3")
+        yield [stack.enter_context(Recorder(tmp_path / f"{name}.jsonl", name)) for name in names]
+
+
+def path_of(folder, call):
+    return tracekit.analyze(sorted(folder.iterdir())).critical_path(call)
+
+
+def messages_of(folder, call):
+    path = path_of(folder, call)
+    assert not path["inferred"].any()
+    assert (path["call"] == call).all()
+    return path[path["kind"] == "message"]["text"].tolist()
+
+
+def serve(server, request, to):
+    """Answers at once, as another program would: in a context of its own."""
+
+    def handle():
+        server.receive(request)
+        return server.send("ack", to=to)
+
+    return Context().run(handle)
+
+
+def test_a_quorums_path_goes_through_the_reply_that_completed_it(recorders, tmp_path):
+    c1, c2, n1, n2, n3 = recorders
+
+    async def replicate(backup, turns):
+        request = n1.send("copy", to=backup.process)
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        n1.receive(serve(backup, request, "n1"))
+
+    async def handle(request, delays):
+        client = n1.receive(request)
+        await asyncio.gather(replicate(n2, delays[0]), replicate(n3, delays[1]))
+        return n1.send("done", to=client)
+
+    async def call(client, delays):
+        op = client.invoke("write", "x", delays[0])
+        request = client.send("put", to="n1")
+        client.receive(await asyncio.create_task(handle(request, delays), context=Context()))
+        client.ok(op)
+
+    async def main():
+        await asyncio.gather(call(c1, (5, 1)), call(c2, (2, 6)))
+
+    asyncio.run(main())
+    assert messages_of(tmp_path, "c1:0")[1:3] == ["n1 → n2 copy", "n2 → n1 ack"]
+    assert messages_of(tmp_path, "c2:0")[1:3] == ["n1 → n3 copy", "n3 → n1 ack"]
+
+
+def test_queued_work_keeps_its_cause_and_a_shared_reader_returns_each_reply(recorders, tmp_path):
+    c1, c2, n1, n2, n3 = recorders
+    clients = (c1, c2)
+    ops = [client.invoke("write", "x", 1) for client in clients]
+    handlers = [Context(), Context()]
+    queue = []
+    for client, handler, backup in zip(clients, handlers, (n2, n3), strict=True):
+        handler.run(n1.receive, client.send("put", to="n1"))
+        queue.append((backup, handler.run(lambda: n1.cause)))
+
+    def work(backup, cause):
+        return serve(backup, n1.send("copy", to=backup.process, cause=cause), "n1")
+
+    with ThreadPoolExecutor(1) as worker:
+        replies = [worker.submit(work, *job).result() for job in queue]
+    for reply in reversed(replies):
+        n1.receive(reply)
+    for client, handler, op in zip(clients, handlers, ops, strict=True):
+        client.receive(handler.run(n1.send, "done", to=client.process))
+        client.ok(op)
+
+    assert messages_of(tmp_path, "c1:0")[1:3] == ["n1 → n2 copy", "n2 → n1 ack"]
+    assert messages_of(tmp_path, "c2:0")[1:3] == ["n1 → n3 copy", "n3 → n1 ack"]
+
+
+def test_two_open_calls_of_one_thread_keep_their_own_responses(recorders, tmp_path):
+    c1, _, n1, n2, _ = recorders
+    first = c1.invoke("read", "x")
+    to_n1 = c1.send("get", to="n1")
+    second = c1.invoke("read", "y")
+    to_n2 = c1.send("get", to="n2")
+    c1.receive(serve(n1, to_n1, "c1"))
+    c1.receive(serve(n2, to_n2, "c1"))
+    c1.ok(first)
+    c1.ok(second)
+
+    assert messages_of(tmp_path, "c1:0") == ["c1 → n1 get", "n1 → c1 ack"]
+    assert messages_of(tmp_path, "c1:2") == ["c1 → n2 get", "n2 → c1 ack"]
+
+
+@pytest.mark.parametrize("waiting", [None, 7, {"c1": "0"}, {"stranger": 0}])
+def test_a_response_need_not_list_who_waits(recorders, tmp_path, waiting):
+    c1, _, n1, *_ = recorders
+    op = c1.invoke("read", "x")
+    response = json.loads(serve(n1, c1.send("get", to="n1"), "c1")) | {"waiting": waiting}
+    assert c1.receive(json.dumps(response)) == "n1"
+    c1.ok(op)
+    assert messages_of(tmp_path, "c1:0") == ["c1 → n1 get", "n1 → c1 ack"]
+
+
+def test_a_second_attempt_is_a_retry(recorders, tmp_path):
+    c1, _, n1, *_ = recorders
+    op = c1.invoke("read", "x")
+    c1.send("get", to="n1")
+    c1.receive(serve(n1, c1.send("get", to="n1"), "c1"))
+    c1.ok(op)
+    assert path_of(tmp_path, "c1:0")["text"].iloc[0] == "c1 waits, then retries"
+
+
+def test_another_recorders_cause_is_refused(recorders):
+    c1, _, n1, *_ = recorders
+    c1.invoke("read", "x")
+    with pytest.raises(ValueError, match="n1's recorder"):
+        n1.send(cause=c1.cause)
+    assert n1.events == 0
+
+
+def test_finished_requests_are_forgotten(recorders):
+    c1, _, n1, *_ = recorders
+    for _ in range(50):
+        op = c1.invoke("read", "x")
+        n1.receive(c1.send(to="n1"))
+        c1.receive(n1.send(to="c1"))
+        c1.ok(op)
+    assert len(c1._causes._by_beginning) == len(n1._causes._by_beginning) == 1
