@@ -1,11 +1,19 @@
 """Makes a client's calls, and turns their results and errors into outcomes."""
 
+import threading
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Protocol, runtime_checkable
 
-from tracekit.record.clients import Aborted, Rejected, describe_error
+from tracekit.record.clients import (
+    CURRENT_CLIENT,
+    Aborted,
+    Message,
+    RecordMessage,
+    Rejected,
+    describe_error,
+)
 from tracekit.record.workloads import Outcome, Request
 
 
@@ -16,7 +24,7 @@ class Calling(Protocol):
     @property
     def connected(self) -> bool: ...
 
-    def call(self, request: Request, prefix: str) -> Outcome: ...
+    def call(self, request: Request, prefix: str, record: RecordMessage) -> Outcome: ...
 
     def close(self) -> None: ...
 
@@ -28,14 +36,18 @@ class Caller:
         self._connect = connect
         self._endpoint = endpoint
         self._client: Any = None
+        self._record: RecordMessage | None = None
+        self._lock = threading.Lock()
 
     @property
     def connected(self) -> bool:
         """False before the first call, and after an error that closed the connection."""
         return self._client is not None
 
-    def call(self, request: Request, prefix: str) -> Outcome:
+    def call(self, request: Request, prefix: str, record: RecordMessage) -> Outcome:
         """Makes a call. An error of the client becomes an outcome and is never raised."""
+        self._record = record
+        token = CURRENT_CLIENT.set(self._record_during_call)
         try:
             if self._client is None:
                 self._client = self._connect()
@@ -48,6 +60,15 @@ class Caller:
             return Outcome(
                 "fail" if had_no_effect else "info", error=describe_error(error, self._endpoint)
             )
+        finally:
+            CURRENT_CLIENT.reset(token)
+            with self._lock:
+                self._record = None
+
+    def _record_during_call(self, message: Message) -> str:
+        """Records a message, unless it comes from a client's thread or task between two calls."""
+        with self._lock:
+            return self._record(message) if self._record else ""
 
     def close(self) -> None:
         """Disconnects. The next call reconnects."""

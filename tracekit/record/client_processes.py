@@ -2,7 +2,7 @@
 
 Holding back a thread would not do: its library's heartbeats would go on renewing its leases. The
 sessions stay in the recorder, so that one clock orders all operations. They send each request down
-a socket, and get its outcome back.
+a socket, and get back the messages to record and then the outcome.
 """
 
 import socket
@@ -18,7 +18,7 @@ from tracekit.base.processes import Child
 from tracekit.base.usercode import python_environment
 from tracekit.errors import TracekitError
 from tracekit.record.calling import Caller
-from tracekit.record.clients import Target
+from tracekit.record.clients import Message, RecordMessage, Target
 from tracekit.record.signals import require_unix, uninterrupted
 from tracekit.record.workloads import Outcome, Request
 
@@ -57,11 +57,14 @@ class ClientProcess:
                 help=advice,
             )
 
-    def call(self, request: Request, prefix: str) -> Outcome:
+    def call(self, request: Request, prefix: str, record: RecordMessage) -> Outcome:
         """Does what `Caller.call` does."""
         try:
             self._pipe.send((request, prefix))
-            reply: tuple[Outcome, bool] = self._pipe.recv()
+            reply: Message | tuple[Outcome, bool] = self._pipe.recv()
+            while isinstance(reply, Message):
+                self._pipe.send(record(reply))
+                reply = self._pipe.recv()
         except EOFError, OSError:
             self.connected = False
             return Outcome("info", error="the client's process has exited")
@@ -104,9 +107,15 @@ def _serve(pipe: connection.Connection) -> None:
     pipe.send("")
     socket.setdefaulttimeout(target.timeout)
     caller = Caller(partial(connect, target), target.endpoint)
+
+    def record(message: Message) -> str:
+        pipe.send(message)
+        return str(pipe.recv())
+
     with suppress(EOFError, OSError):
         while True:
-            outcome = caller.call(*pipe.recv())
+            request, prefix = pipe.recv()
+            outcome = caller.call(request, prefix, record)
             pipe.send((outcome, caller.connected))
     caller.close()
 

@@ -11,12 +11,15 @@ show any of them.
 """
 
 import importlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass, field
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from tracekit.base.redaction import redact_paths, redact_text
 from tracekit.errors import TracekitError
+lazy from tracekit.trace.recording.context import HEADER, Context, header_of, parse_context
 
 
 class Rejected(Exception):
@@ -25,6 +28,51 @@ class Rejected(Exception):
 
 class Aborted(Rejected):
     """A transaction was rolled back. This is routine, and the connection remains usable."""
+
+
+class Message(NamedTuple):
+    """A client's send, or its receive with the context that came or the reason why none did."""
+
+    name: str | None
+    to: str | None = None
+    carried: Context | str | None = None
+
+
+RecordMessage = Callable[[Message], str]
+"""Records a message as part of a call. It returns the context of a send, or an empty string."""
+
+CURRENT_CLIENT: ContextVar[RecordMessage | None] = ContextVar("client", default=None)
+
+
+def send(name: str | None = None, *, to: str | None = None) -> str:
+    """Records a send of the current call, and returns the context for `Recorder.receive`.
+
+    `to` is the name that the receiver's `Recorder` has. Outside a call, it records nothing and
+    returns an empty string. So does a thread that the client starts, unless it runs in
+    ``contextvars.copy_context()``.
+    """
+    record = CURRENT_CLIENT.get()
+    return record(Message(name, to)) if record else ""
+
+
+def receive(context: str | bytes | None, name: str | None = None) -> None:
+    """Records that the current call has received a message with a context from `Recorder.send`."""
+    if record := CURRENT_CLIENT.get():
+        record(Message(name, carried=parse_context(context)))
+
+
+def inject(
+    headers: dict[str, str], name: str | None = None, *, to: str | None = None
+) -> dict[str, str]:
+    """Does what `send` does, adds the context to the headers, and returns them."""
+    if context := send(name, to=to):
+        headers[HEADER] = context
+    return headers
+
+
+def extract(headers: Any, name: str | None = None) -> None:
+    """Does what `receive` does, taking the context from a message's headers."""
+    receive(header_of(headers), name)
 
 
 @dataclass(frozen=True)

@@ -53,8 +53,8 @@ class Cluster(ABC):
     Attributes
     ----------
     nodes: the names of the nodes.
-    traces: a glob for the files that nodes write with a `Recorder`. They are kept, and analyzed
-        with the history.
+    traces: a glob for the traces that each node must write in its folder. They are kept, and
+        analyzed with the history. By default, these are any ``*.jsonl`` files from a `Recorder`.
     kill_signal: the name of the signal that kills a node.
     refuses_root: whether to run the nodes as the user nobody if tracekit runs as root.
 

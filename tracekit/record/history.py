@@ -4,7 +4,7 @@ import secrets
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from typing import Any
@@ -13,14 +13,22 @@ from tracekit.base.redaction import redact_endpoint
 from tracekit.base.statements import Key, Statement, Why
 from tracekit.base.words import count
 from tracekit.record.calling import Caller, Calling
+from tracekit.record.clients import Message
 from tracekit.record.workloads import Outcome, Request
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.join import as_log
+from tracekit.trace.provenance.marks import SERVER_TRACES
+from tracekit.trace.recorder import name_machine
+from tracekit.trace.recording.context import Context
+from tracekit.trace.recording.recovery import ClockState
 from tracekit.trace.run import Run
-from tracekit.trace.schema import NEMESIS
+from tracekit.trace.schema import CAUSE, NEMESIS
 from tracekit.trace.trace import Trace
 
 READS = ("read", "dequeue")
 """The functions that store nothing."""
+ABOUT_MESSAGES = ("channel.*", "clock.*")
+"""The checks that need both ends of each message. A client or a server may record only its own."""
 
 
 class _Queues:
@@ -81,7 +89,8 @@ class History:
     awaits_read_back: whether the trace must not pass while there are writes that were not read
         back.
     name_server: turns an endpoint or an address into the name that the history has for its server.
-    listener: is given each event with its number, in their order. It must not wait.
+    listener: is given each event with its number, in their order. It must not wait. It gets no
+        messages, since it would not see their other ends.
     """
 
     def __init__(self, run: Run) -> None:
@@ -103,17 +112,21 @@ class History:
         self._queues = _Queues()
         self.listener: Callable[[Mapping[str, Any], int], None] = lambda event, number: None
         self._builder = TraceBuilder(run=run)
+        self._lengths: Counter[str] = Counter()
+        self._clocks: dict[str, ClockState] = {}
         self._lock = threading.Lock()
         self._closed = False
         # Times are comparable with those in server logs, but a wall clock step cannot reorder
         # operations.
         self._epoch = time.time_ns() - time.monotonic_ns()
 
-    def add(self, event: Mapping[str, Any]) -> None:
-        """Records an event at the current time."""
+    def add(self, event: Mapping[str, Any]) -> int:
+        """Records an event at the current time, and returns its seq."""
         with self._lock:
+            seq = self._lengths[event["process"]]
             if self._closed:
-                return
+                return seq
+            self._lengths[event["process"]] = seq + 1
             self._count_keys(event)
             self._queues.add(event)
             event = {**event, "time_ns": self._epoch + time.monotonic_ns()}
@@ -124,6 +137,49 @@ class History:
                 self.errors[event["error"]] += 1
             if event["kind"] == "ok":
                 self.has_succeeded.set()
+            return seq
+
+    def add_message(self, client: str, message: Message, cause: int) -> tuple[int, str]:
+        """Records a send or a receive with its clocks. Returns its seq, and a send's context."""
+        with self._lock:
+            seq = self._lengths[client]
+            if self._closed:
+                return seq, ""
+            carried = message.carried
+            if isinstance(carried, Context) and self._is_from_another_run(carried):
+                carried = "it knows more events of a client than there are"
+            before = replace(self._clocks.get(client, ClockState()), seq=seq)
+            clocks = before.next(client, carried if isinstance(carried, Context) else None)
+            self._clocks[client] = clocks
+            self._lengths[client] = clocks.seq
+            self._builder.processes = tuple(
+                dict.fromkeys([*self._builder.processes, *clocks.vclock])
+            )
+
+            event = {
+                "process": client,
+                "kind": "send" if carried is None else "receive",
+                "name": message.name and str(message.name),
+                "time_ns": self._epoch + time.monotonic_ns(),
+                "lamport": clocks.lamport,
+                "vclock": [clocks.vclock.get(name, 0) for name in self._builder.processes],
+            }
+            context = ""
+            if carried is None:
+                sent = Context(client, f"{client}:{seq}", clocks.lamport, clocks.vclock)
+                context = sent.text()
+                peer = message.to and str(message.to)
+                event |= {"message": sent.message, "peer": peer, CAUSE: cause}
+            elif isinstance(carried, Context):
+                event |= {"message": carried.message, "peer": carried.process}
+            else:
+                event["recorder.context"] = carried
+            self._builder.add(event)
+            return seq, context
+
+    def _is_from_another_run(self, context: Context) -> bool:
+        """A server that outlives a recording remembers earlier clients with the same names."""
+        return any(context.vclock.get(name, 0) > length for name, length in self._lengths.items())
 
     def _count_keys(self, event: Mapping[str, Any]) -> None:
         steps = [event] if "key" in event else event.get("txn", ())
@@ -169,20 +225,28 @@ class History:
         named = {f"fault.{field}": value for field, value in fields.items()}
         self.add({"process": NEMESIS, "kind": "fault", "name": f"fault.{name}", **named})
 
-    def trace(self) -> Trace:
-        """The trace recorded so far. Pending calls have no completion."""
+    def trace(self, server_traces: Sequence[str] = ()) -> Trace:
+        """The trace recorded so far. Pending calls have no completion.
+
+        server_traces: the paths of the servers' own recordings in the folder of their logs.
+        """
         unread = self.describe_unread_writes()
         with self._lock:
             trace = self._builder.build()
+        own = list(self._lengths)  # The vector clocks name the servers too.
         run = replace(
             trace.run,
-            clocks=dict.fromkeys(trace.processes, "recorder"),
-            coverage={
-                name: {"start": True, "end": name not in self.cut_short} for name in trace.processes
-            },
+            clocks=dict.fromkeys(own, "recorder"),
+            coverage={name: {"start": True, "end": name not in self.cut_short} for name in own},
             unread=(unread,) if unread else (),
         )
-        return replace(trace, run=run)
+        if self._clocks:
+            run = replace(run, sources=dict.fromkeys(own, name_machine()))
+        if self._clocks or server_traces:
+            run = replace(run, undecidable=(*run.undecidable, *ABOUT_MESSAGES))
+        if server_traces:
+            run = run.with_mark(SERVER_TRACES, list(server_traces))
+        return as_log(replace(trace, run=run))
 
 
 class Session:
@@ -212,14 +276,24 @@ class Session:
         """Makes and records a call. A client error becomes an outcome and is never raised."""
         self._calls += 1
         call = {"process": self.name, "op": self._calls, **request.columns(request.value)}
-        self._history.add({**call, "kind": "invoke"})
-        outcome = self._caller.call(request, self._history.prefix)
+        # The invoke and the receives. The latest one causes what the client does next.
+        causes = [self._history.add({**call, "kind": "invoke"})]
+
+        def record(message: Message) -> str:
+            seq, context = self._history.add_message(self.name, message, causes[-1])
+            if message.carried is not None:
+                causes.append(seq)
+            return context
+
+        outcome = self._caller.call(request, self._history.prefix, record)
 
         response = {**call, **outcome.columns, "kind": outcome.kind, "error": outcome.error}
         if response.get("replica.server"):
             response["replica.server"] = self._history.name_server(response["replica.server"])
         elif self.server and not outcome.error:
             response.setdefault("replica.server", self.server)
+        if len(causes) > 1:
+            response[CAUSE] = causes[-1]
         if is_final:
             response["history.final"] = True
         self._history.add(response)

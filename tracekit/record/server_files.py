@@ -8,6 +8,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.find.paths import KEPT_LOGS
 from tracekit.record.cluster import Cluster, host_of
 from tracekit.record.signals import uninterrupted
+from tracekit.trace.recording.recovery import METADATA
 
 
 @dataclass
@@ -34,7 +35,7 @@ class ServerFiles:
             for log in sorted(cluster.folder.glob("*.log")):
                 self.logs.append(self._copy(log, cluster))
             (self.folder / KEPT_LOGS).touch()
-            for node in cluster.nodes:
+            for node in dict.fromkeys([*cluster.nodes, *running]):
                 self.traces += [self._copy(trace, cluster) for trace in _find_traces(cluster, node)]
 
     def _copy(self, file: Path, cluster: Cluster) -> Path:
@@ -69,6 +70,11 @@ def require_traces(cluster: Cluster) -> None:
 
 
 def _find_traces(cluster: Cluster, node: str) -> list[Path]:
-    if not cluster.traces:
-        return []
-    return sorted(filter(Path.is_file, (cluster.folder / node).glob(cluster.traces)))
+    files = sorted(filter(Path.is_file, (cluster.folder / node).glob(cluster.traces or "*.jsonl")))
+    # A server may keep its data as JSON Lines too.
+    return files if cluster.traces else list(filter(_is_trace, files))
+
+
+def _is_trace(path: Path) -> bool:
+    with path.open("rb") as file:
+        return file.read(len(METADATA)) == METADATA

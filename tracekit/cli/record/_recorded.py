@@ -6,17 +6,21 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tracekit.base import shell
-from tracekit.base.words import clean, count
+from tracekit.base.words import clean, count, shorten
 from tracekit.cli.output import emit
 from tracekit.cli.record._console import narrator, show_rates, tally
+from tracekit.english.trouble import CRASH
 from tracekit.errors import TracekitError
+from tracekit.inputs.find.paths import folder_of_logs
 from tracekit.record.history import History
 from tracekit.record.server_files import ServerFiles
 from tracekit.record.signals import interruptible
 from tracekit.trace.origins.stamp import Writer
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
+lazy from tracekit.analysis.summary.panics import quote_frame, read_stack
 lazy from tracekit.cli.record._following import showing_violations
+lazy from tracekit.inputs.lines.texts import Text
 
 Record = Callable[[History, Callable[[str], None], ServerFiles], None]
 """Fills a history, says what it does, and keeps the servers' files."""
@@ -32,11 +36,6 @@ class Recorded:
     history: History
     inputs: list[str]
     was_interrupted: bool
-
-
-def folder_of_logs(output: str) -> Path:
-    """Returns where the servers' files go, given the history's file."""
-    return Path(output.removesuffix(".parquet") + "-logs")
 
 
 def record_and_save(record: Record, run: Run, output: str, *, follow: bool) -> Recorded:
@@ -77,7 +76,8 @@ def record_and_save(record: Record, run: Run, output: str, *, follow: bool) -> R
 def _save(history: History, files: ServerFiles, output: str) -> None:
     if not history.outcomes:
         return
-    write_parquet(Writer("record", output).stamp(history.trace()), output)
+    server_traces = [path.relative_to(files.folder).as_posix() for path in files.traces]
+    write_parquet(Writer("record", output).stamp(history.trace(server_traces)), output)
     emit(f"{output}   {tally(history.outcomes)}")
     for error, times in history.errors.copy().most_common(5):
         emit(f"  {times:>6,} x {clean(error)}")
@@ -85,3 +85,22 @@ def _save(history: History, files: ServerFiles, output: str) -> None:
         emit(f"  {unread}, so it cannot pass")
     if files.logs:
         emit(f"{files.folder}/     {count(len(files.logs), 'server log')}")
+    for log in files.logs:
+        _show_tracebacks(log)
+
+
+def _show_tracebacks(log: Path) -> None:
+    """Says how many tracebacks and panics a server has logged, and quotes the first."""
+    number = 0
+    first_lines: list[str] = []
+    for table in Text.of_file(log, str(log)).tables():
+        starts = table.search(CRASH).nonzero()[0]
+        number += len(starts)
+        if len(starts) and not first_lines:
+            lines = read_stack(table, int(starts[0]))
+            first_lines = [table.place(lines[0]), *(quote_frame(table, line) for line in lines)]
+    if number:
+        place, *quotes = first_lines
+        emit(f"  {log.stem} logged {count(number, 'traceback')}, starting at {place}:")
+        for quote in quotes:
+            emit(f"    {clean(shorten(quote, 200))}")

@@ -17,8 +17,9 @@ from tracekit.base.redaction import redact_arguments, redact_path
 from tracekit.base.words import count
 from tracekit.cli.output import emit
 from tracekit.cli.record._console import refuse, run_analyze, tally
-from tracekit.cli.record._recorded import Record, Recorded, folder_of_logs, record_and_save
+from tracekit.cli.record._recorded import Record, Recorded, record_and_save
 from tracekit.cli.text import avoid_pandas_import, name_recording, prepare_trace, style
+from tracekit.inputs.find.paths import folder_of_logs
 from tracekit.record.history import History
 from tracekit.record.schedule import KILL_ALL, KILL_MAJORITY, ONE_WAY, PAUSE_CLIENT
 from tracekit.record.server_files import require_own_logs

@@ -9,6 +9,7 @@ from tracekit.base.statements import Assumed, Key, has_key
 from tracekit.base.usercode import names_file
 from tracekit.inputs.assemble.aligning import MAX_ZONE_HOURS, on_nearest_days, time_range
 from tracekit.inputs.assemble.series import follow_each_other
+from tracekit.inputs.find.paths import folder_of_logs
 from tracekit.trace.building.vectors import UNNAMED
 from tracekit.trace.join import first_seqs
 from tracekit.trace.provenance.accounts import DRAFTED
@@ -132,6 +133,15 @@ def is_mapped(log: Trace) -> bool:
     return any(
         one.reader in (DRAFTED, *shipped) or one.reader.endswith(".toml") for one in log.accounts
     )
+
+
+def group_recordings(files: Mapping[Trace, str]) -> Iterator[list[Trace]]:
+    """Yields each history of ``tracekit record`` that names servers' traces, with those traces."""
+    by_path = {Path(file).absolute(): log for log, file in files.items()}
+    for history, file in files.items():
+        paths = [folder_of_logs(file).absolute() / name for name in history.run.marks.server_traces]
+        if servers := [by_path[path] for path in paths if path in by_path]:
+            yield [history, *servers]
 
 
 def split_by_folder(files: Mapping[Trace, str], depth: int = 0) -> Iterator[list[Trace]]:

@@ -62,6 +62,11 @@ class Files:
         return [str(next(filter(os.path.isfile, Path(path).parents), path)) for path in self.paths]
 
 
+def folder_of_logs(history: str) -> Path:
+    """Returns where ``tracekit record`` keeps the servers' files, given the history's file."""
+    return Path(history.removesuffix(".parquet") + "-logs")
+
+
 def find_files(arguments: Sequence[str]) -> Files:
     """Expands globs, folders and archives, and reads pipes.
 

@@ -42,6 +42,7 @@ lazy from tracekit.english.activity import REPLICATING
 lazy from tracekit.inputs.assemble.described_runs import group_described
 lazy from tracekit.inputs.assemble.grouping import (
     group_by_period,
+    group_recordings,
     guess_joined,
     guess_separate,
     is_mapped,
@@ -462,8 +463,12 @@ def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> li
     if join:
         return [logs]
 
-    groups = []
-    for part in split_by_folder({log: files[0] for log, files in logs.items()}):
+    first_files = {log: files[0] for log, files in logs.items()}
+    groups = list(group_recordings(first_files))
+    grouped = {log for group in groups for log in group}
+    for part in split_by_folder(
+        {log: file for log, file in first_files.items() if log not in grouped}
+    ):
         groups += group_by_period(part, mapped=any(map(is_mapped, part)))
     return [{log: logs[log] for log in group} for group in groups]
 
@@ -506,8 +511,9 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
 
 def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, ...]) -> None:
     files = _files_of(logs)
+    is_recording = any(log.run.marks.server_traces for log in logs)
     try:
-        run = as_run(logs, config, is_asked=bool(config.settings(*files).join))
+        run = as_run(logs, config, is_asked=is_recording or bool(config.settings(*files).join))
     except TracekitError as error:
         inputs.errors[files[0] if files else ""] = error
     else:

@@ -105,8 +105,12 @@ def compare_clocks(
         return Clocks(basis, Skew.uniform(trace, min(asked_ns, MAX_READING)), asked_ns, declared_ns)
     if declared_ns is not None:
         return Clocks(Basis.DECLARED, skew, declared_ns, declared_ns)
-    if declared:
-        return Clocks(Basis.DECLARED, skew, 0 if skew.largest(processes) == 0 else None, None)
+    if declared and skew.largest(processes) == 0:
+        return Clocks(Basis.DECLARED, skew, 0, None)
+    # A history names its clients' clock. Servers on the same machine read that clock too.
+    is_one_machine = trace.run.sources and share_a_machine(trace, processes)
+    if declared and not is_one_machine:
+        return Clocks(Basis.DECLARED, skew, None, None)
     # If this trace is one part of a long run, the proof may be in another part.
     if trace.outline and trace.outline.clocks_differ:
         return Clocks(Basis.REFUTED, skew, None, None)
@@ -116,7 +120,6 @@ def compare_clocks(
         and _messages_refute_one_clock(order(), processes)
     ):
         return Clocks(Basis.REFUTED, skew, None, None)
-    is_one_machine = trace.run.sources and share_a_machine(trace, processes)
     basis = Basis.DECLARED if is_one_machine else Basis.ASSUMED
     return Clocks(basis, Skew.uniform(trace, 0), 0, None)
 

@@ -25,6 +25,7 @@ OWN_PROTOCOL = "tracekit.own_protocol"
 PRINTED = "printed"
 PROPOSED = "tracekit.proposed"
 SAMPLED = "sampled"
+SERVER_TRACES = "tracekit.server_traces"
 SEVERAL_TESTS = "tracekit.tests"
 STAMP = "tracekit.written_by"
 TEST = "tracekit.test"
@@ -139,3 +140,9 @@ class Marks(NamedTuple):
     def sampled(self) -> str:
         """What shows that only some of the operations were recorded, or an empty string."""
         return str(self.stored.get(SAMPLED) or "")
+
+    @property
+    def server_traces(self) -> list[str]:
+        """The recordings of a history's servers, relative to its `folder_of_logs`."""
+        paths = self.stored.get(SERVER_TRACES)
+        return list(map(str, paths)) if isinstance(paths, list) else []
