@@ -55,6 +55,7 @@ ABORT = (
 """Matches what a runtime prints when it ends a program."""
 UNCAUGHT = r"Exception in thread \"|thread '.*' (?:\(\d+\) )?panicked at"
 TRACEBACK = r"Traceback \(most recent call last\)"
+CHAINED = "another exception occurred:$|following exception:$"
 HANG = "test timed out after|all goroutines are asleep"
 GO_SIGNAL = r"SIG(?:QUIT: quit|ABRT: abort|SEGV: segmentation|BUS: bus|ILL: illegal|TRAP: trace)"
 GOROUTINE = r"goroutine \d+ [^\[]*\[.*\]:"

@@ -31,15 +31,15 @@ class Aborted(Rejected):
 
 
 class Message(NamedTuple):
-    """A client's send, or its receive with the context that came or the reason why none did."""
+    """A client's send, or its receive of a message that `carried` a context."""
 
     name: str | None
     to: str | None = None
-    carried: Context | str | None = None
+    carried: Context | None = None
 
 
 RecordMessage = Callable[[Message], str]
-"""Records a message as part of a call. It returns the context of a send, or an empty string."""
+"""Records a message as part of a call. It returns its context, or "" if it was ignored."""
 
 CURRENT_CLIENT: ContextVar[RecordMessage | None] = ContextVar("client", default=None)
 
@@ -52,13 +52,18 @@ def send(name: str | None = None, *, to: str | None = None) -> str:
     ``contextvars.copy_context()``.
     """
     record = CURRENT_CLIENT.get()
-    return record(Message(name, to)) if record else ""
+    return record(Message(_as_text(name), _as_text(to))) if record else ""
 
 
 def receive(context: str | bytes | None, name: str | None = None) -> None:
-    """Records that the current call has received a message with a context from `Recorder.send`."""
-    if record := CURRENT_CLIENT.get():
-        record(Message(name, carried=parse_context(context)))
+    """Records that the current call has received a context from `Recorder.send`.
+
+    It records nothing outside a call, or if the context is missing or invalid.
+    """
+    record = CURRENT_CLIENT.get()
+    carried = parse_context(context)
+    if record and isinstance(carried, Context):
+        record(Message(_as_text(name), carried=carried))
 
 
 def inject(
@@ -73,6 +78,11 @@ def inject(
 def extract(headers: Any, name: str | None = None) -> None:
     """Does what `receive` does, taking the context from a message's headers."""
     receive(header_of(headers), name)
+
+
+def _as_text(name: object) -> str | None:
+    """A name of another type would make the whole history impossible to save."""
+    return None if name is None else str(name)
 
 
 @dataclass(frozen=True)

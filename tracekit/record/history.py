@@ -139,43 +139,33 @@ class History:
                 self.has_succeeded.set()
             return seq
 
-    def add_message(self, client: str, message: Message, cause: int) -> tuple[int, str]:
-        """Records a send or a receive with its clocks. Returns its seq, and a send's context."""
+    def add_message(self, client: str, message: Message, cause: int) -> Context | None:
+        """Records a send or a receive, and returns its name and clocks unless it was ignored."""
+        carried = message.carried
         with self._lock:
+            if self._closed or (carried and self._is_from_another_run(carried)):
+                return None
             seq = self._lengths[client]
-            if self._closed:
-                return seq, ""
-            carried = message.carried
-            if isinstance(carried, Context) and self._is_from_another_run(carried):
-                carried = "it knows more events of a client than there are"
             before = replace(self._clocks.get(client, ClockState()), seq=seq)
-            clocks = before.next(client, carried if isinstance(carried, Context) else None)
+            clocks = before.next(client, carried)
             self._clocks[client] = clocks
             self._lengths[client] = clocks.seq
-            self._builder.processes = tuple(
-                dict.fromkeys([*self._builder.processes, *clocks.vclock])
-            )
+            components = tuple(dict.fromkeys([*self._builder.processes, *clocks.vclock]))
+            self._builder.processes = components
 
-            event = {
-                "process": client,
-                "kind": "send" if carried is None else "receive",
-                "name": message.name and str(message.name),
+            own = Context(client, f"{client}:{seq}", clocks.lamport, clocks.vclock)
+            event: dict[str, Any]
+            if carried:
+                event = {"kind": "receive", "message": carried.message, "peer": carried.process}
+            else:
+                event = {"kind": "send", "message": own.message, "peer": message.to, CAUSE: cause}
+            stamps = {
                 "time_ns": self._epoch + time.monotonic_ns(),
                 "lamport": clocks.lamport,
-                "vclock": [clocks.vclock.get(name, 0) for name in self._builder.processes],
+                "vclock": [clocks.vclock.get(name, 0) for name in components],
             }
-            context = ""
-            if carried is None:
-                sent = Context(client, f"{client}:{seq}", clocks.lamport, clocks.vclock)
-                context = sent.text()
-                peer = message.to and str(message.to)
-                event |= {"message": sent.message, "peer": peer, CAUSE: cause}
-            elif isinstance(carried, Context):
-                event |= {"message": carried.message, "peer": carried.process}
-            else:
-                event["recorder.context"] = carried
-            self._builder.add(event)
-            return seq, context
+            self._builder.add({"process": client, "name": message.name, **event, **stamps})
+            return own
 
     def _is_from_another_run(self, context: Context) -> bool:
         """A server that outlives a recording remembers earlier clients with the same names."""
@@ -280,10 +270,10 @@ class Session:
         causes = [self._history.add({**call, "kind": "invoke"})]
 
         def record(message: Message) -> str:
-            seq, context = self._history.add_message(self.name, message, causes[-1])
-            if message.carried is not None:
-                causes.append(seq)
-            return context
+            context = self._history.add_message(self.name, message, causes[-1])
+            if context and message.carried:
+                causes.append(context.vclock[self.name] - 1)  # the receive's seq
+            return context.text() if context else ""
 
         outcome = self._caller.call(request, self._history.prefix, record)
 

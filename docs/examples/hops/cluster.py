@@ -1,6 +1,6 @@
 """Three servers and a client that records its messages, for `tracekit record`.
 
-DELAY_MS=20 delays the hop from n1 to n3. With STALE=1 too, n3 serves stale reads.
+DELAY_MS=20 delays the hop from n1 to n3. With STALE=1, n2 and n3 serve stale reads.
 """
 
 import json

@@ -21,7 +21,7 @@ parser.add_argument("name")
 parser.add_argument("port", type=int)
 parser.add_argument("peers", nargs="*", metavar="NAME=HOST:PORT")
 parser.add_argument("--delay-ms", type=float, default=0, help="receive replicated writes late")
-parser.add_argument("--stale", action="store_true", help="a bug: replicas serve reads themselves")
+parser.add_argument("--stale", action="store_true", help="a bug: replicas lag, yet serve reads")
 options = parser.parse_args()
 
 recorder = Recorder(f"{options.name}.jsonl", options.name)
@@ -57,6 +57,9 @@ async def execute(name, key, value):
         return values.get(key)
     if name != "replicate" and options.name != PRIMARY:
         return await ask(PRIMARY, name, key, value)
+    if name == "replicate" and options.stale:
+        asyncio.get_running_loop().call_later(0.1, values.update, {key: value})
+        return None
     values[key] = value
     if options.name == PRIMARY:
         await asyncio.gather(*(ask(peer, "replicate", key, value) for peer in peers))

@@ -5,11 +5,13 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+import numpy as np
+
 from tracekit.base import shell
 from tracekit.base.words import clean, count, shorten
 from tracekit.cli.output import emit
 from tracekit.cli.record._console import narrator, show_rates, tally
-from tracekit.english.trouble import CRASH
+from tracekit.english.trouble import ABORT, CHAINED, TRACEBACK, UNCAUGHT
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.paths import folder_of_logs
 from tracekit.record.history import History
@@ -75,6 +77,9 @@ def record_and_save(record: Record, run: Run, output: str, *, follow: bool) -> R
 
 def _save(history: History, files: ServerFiles, output: str) -> None:
     if not history.outcomes:
+        if Path(output).exists():  # That earlier history would take these traces for its own.
+            for trace in files.traces:
+                trace.unlink()
         return
     server_traces = [path.relative_to(files.folder).as_posix() for path in files.traces]
     write_parquet(Writer("record", output).stamp(history.trace(server_traces)), output)
@@ -92,15 +97,18 @@ def _save(history: History, files: ServerFiles, output: str) -> None:
 def _show_tracebacks(log: Path) -> None:
     """Says how many tracebacks and panics a server has logged, and quotes the first."""
     number = 0
-    first_lines: list[str] = []
+    place = ""
+    quotes: list[str] = []
     for table in Text.of_file(log, str(log)).tables():
-        starts = table.search(CRASH).nonzero()[0]
+        # Python prints a traceback for each exception of a chain or a group.
+        is_chained = np.roll(table.search(CHAINED), 1) | table.search(r"^ +\| ")
+        starts = np.flatnonzero(table.search(f"{TRACEBACK}|{UNCAUGHT}|{ABORT}") & ~is_chained)
         number += len(starts)
-        if len(starts) and not first_lines:
+        if len(starts) and not quotes:
             lines = read_stack(table, int(starts[0]))
-            first_lines = [table.place(lines[0]), *(quote_frame(table, line) for line in lines)]
+            place = table.place(int(starts[0]))
+            quotes = [quote_frame(table, line) for line in lines]
     if number:
-        place, *quotes = first_lines
         emit(f"  {log.stem} logged {count(number, 'traceback')}, starting at {place}:")
         for quote in quotes:
             emit(f"    {clean(shorten(quote, 200))}")

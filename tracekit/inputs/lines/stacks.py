@@ -4,7 +4,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, concat
-from tracekit.english.trouble import EXCEPTION, GO_FRAME, IN_STACK
+from tracekit.english.trouble import CHAINED, EXCEPTION, GO_FRAME, IN_STACK
 from tracekit.inputs.lines.levels import Level, read_levels
 from tracekit.inputs.lines.times import STAMPED
 from tracekit.trace.columns import matching
@@ -55,7 +55,7 @@ def _find_logged(lines: pa.Array, is_traceback: Bool) -> Int64:
     if not len(starts):
         return starts
     above = lines.take(starts - 1)
-    is_chained = matching(above, r"another exception occurred:$|following exception:$")
+    is_chained = matching(above, CHAINED)
     return starts[is_chained | (read_levels(above) >= Level.WARN)]
 
 
