@@ -3,7 +3,6 @@
 import threading
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import replace
 from typing import Any, Protocol, runtime_checkable
 
 from tracekit.record.clients import (
@@ -52,7 +51,8 @@ class Caller:
             if self._client is None:
                 self._client = self._connect()
             outcome = request.make(self._client, prefix)
-            return replace(outcome, columns=self._describe_response(request, outcome))
+            columns = self._describe_response(request, outcome)
+            return Outcome(outcome.kind, outcome.value, outcome.error, columns)
         except Exception as error:
             had_no_effect = self._client is None or isinstance(error, Rejected)
             if not isinstance(error, Aborted):

@@ -223,7 +223,7 @@ class History:
         unread = self.describe_unread_writes()
         with self._lock:
             trace = self._builder.build()
-        own = list(self._lengths)  # The vector clocks name the servers too.
+            own = list(self._lengths)  # The vector clocks name the servers too.
         run = replace(
             trace.run,
             clocks=dict.fromkeys(own, "recorder"),

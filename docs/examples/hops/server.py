@@ -9,7 +9,6 @@ requests to the primary, n1. It sends a write to both at once, and responds when
 import argparse
 import asyncio
 import json
-import shelve
 from contextlib import closing, suppress
 
 from tracekit import Recorder
@@ -26,7 +25,9 @@ options = parser.parse_args()
 
 recorder = Recorder(f"{options.name}.jsonl", options.name)
 peers = dict(peer.split("=") for peer in options.peers)
-values = shelve.open(options.name)
+journal = open(f"{options.name}.journal", "a+", buffering=1)  # It keeps the values across a kill.
+journal.seek(0)
+values = dict(map(json.loads, journal))
 
 
 def send(writer, name, to, key, value):
@@ -57,6 +58,7 @@ async def execute(name, key, value):
         return values.get(key)
     if name != "replicate" and options.name != PRIMARY:
         return await ask(PRIMARY, name, key, value)
+    print(json.dumps([key, value]), file=journal)
     if name == "replicate" and options.stale:
         asyncio.get_running_loop().call_later(0.1, values.update, {key: value})
         return None
