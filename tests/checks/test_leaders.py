@@ -162,7 +162,13 @@ def test_an_ordinary_lock_has_no_leader() -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    "sample", ["raft-vote-without-log-check", "raft-two-leaders", "multi-paxos-ignore-reports"]
+    "sample",
+    [
+        "raft-kept-entry",
+        "raft-vote-without-log-check",
+        "raft-two-leaders",
+        "multi-paxos-ignore-reports",
+    ],
 )
 def test_a_run_in_parts_has_the_same_leaders(sample: str) -> None:
     trace = read_parquet(ROOT / "sample_traces" / f"{sample}.parquet")
@@ -174,3 +180,98 @@ def test_a_run_in_parts_has_the_same_leaders(sample: str) -> None:
         True,
     )
     assert parts.facts["failed elections"] == whole.facts["failed elections"]
+    assert [e["cause"] for e in parts.facts["leaders"]] == [
+        e["cause"] for e in whole.facts["leaders"]
+    ]
+
+
+LEADS = """
+n1 raft.become_leader raft.term=1 raft.voters=["n1","n2","n3"] time_ns=0
+n2 raft.become_follower raft.term=1 time_ns=1
+n3 raft.become_follower raft.term=1 time_ns=1
+"""
+CAMPAIGNS = "n2 raft.become_candidate raft.term=2 time_ns=20\n"
+YIELDS = "n1 raft.become_follower raft.term=2 time_ns=30\n"
+RESIGNS = "n1 raft.become_follower raft.term=1 time_ns=30\n"
+CALLED = "n2 receive raft.timeout_now peer=n1 time_ns={}\n"
+HEALS = "nemesis fault fault.heal time_ns=15\n"
+CUT_OFF = "while a partition cut it off from the majority"
+
+
+def split(*sides: str, time_ns: int = 10) -> str:
+    groups = ",".join(f'"{side}"' for side in sides)
+    return f"nemesis fault fault.partition fault.groups=[{groups}] time_ns={time_ns}\n"
+
+
+@pytest.mark.parametrize(
+    ("rest", "cause"),
+    [
+        (CAMPAIGNS + YIELDS, "it learned of term 2"),
+        (CALLED.format(19) + CAMPAIGNS + YIELDS, "it transferred leadership to n2"),
+        (CAMPAIGNS + CALLED.format(21) + YIELDS, "it learned of term 2"),
+        ("n1 server.stopping time_ns=30", "it was shut down"),
+        (RESIGNS.replace("\n", ' raft.voters=["n2","n3"]'), "a membership change removed it"),
+        (split("n1", "n2 n3") + RESIGNS, f"it stepped down {CUT_OFF}"),
+        (split("n1", "n2 n3") + CAMPAIGNS + YIELDS, f"it learned of term 2, which began {CUT_OFF}"),
+        (CAMPAIGNS + split("n1", "n2 n3", time_ns=25) + YIELDS, "it learned of term 2"),
+        (split("n1 n2", "n3") + RESIGNS, None),
+        (split("n1", "n2 n3") + HEALS + RESIGNS, None),
+        (RESIGNS, None),
+        ("n1 raft.become_candidate raft.term=5 time_ns=30", None),
+    ],
+)
+def test_a_step_down_has_only_its_recorded_cause(rest: str, cause: str | None) -> None:
+    assert measure(LEADS + rest).facts["leaders"][0]["cause"] == cause
+
+
+def test_each_group_has_its_own_causes() -> None:
+    texts = {"a": LEADS + RESIGNS, "b": LEADS + CAMPAIGNS + YIELDS}
+    run = "".join(
+        text.replace("time_ns", f"raft.group={name} time_ns") for name, text in texts.items()
+    )
+    assert [e["cause"] for e in measure(run).facts["leaders"]] == [None, "it learned of term 2"]
+
+
+def test_a_leader_is_not_removed_from_voters_that_go_by_other_names() -> None:
+    run = LEADS.replace('"n1"', '"10.0.0.1"') + RESIGNS
+    assert measure(run).facts["leaders"][0]["cause"] is None
+
+
+def challenges(challengers: list[str], reaction: str = "") -> str:
+    """n1 and n2 lead in turn. Before each change, some servers campaign in vain."""
+    lines = ["n1 raft.become_leader raft.term=1"]
+    for number, names in enumerate(challengers, 1):
+        term = 2 * number
+        lines += [f"{name} raft.become_candidate raft.term={term}" for name in names.split()]
+        lines.append(reaction.format(old=f"n{2 - number % 2}", term=term, own=term - 1))
+        lines.append(f"n{1 + number % 2} raft.become_leader raft.term={term + 1}")
+    return "\n".join(filter(None, lines))
+
+
+DEPOSED = "{old} raft.become_follower raft.term={term}"
+
+
+def test_a_server_that_keeps_deposing_leaders_is_named() -> None:
+    assert measure(challenges(["n3"] * 8, DEPOSED)).remark.endswith(
+        "n3 caused 8 of 8 changes of leader: it deposed the leader, and then lost the election"
+    )
+
+
+def test_a_server_is_not_said_to_depose_leaders_that_may_have_died() -> None:
+    assert measure(challenges(["n3", "n3", "n4", "n3"])).remark.endswith(
+        "n3 campaigned first in 3 of 4 changes of leader, and won none of them"
+    )
+
+
+@pytest.mark.parametrize(
+    ("challengers", "reaction"),
+    [
+        (["n3"] * 2, DEPOSED),
+        (["n3", "n4"] * 4, DEPOSED),
+        (["n3 n4"] * 8, DEPOSED),
+        (["n3"] * 8, "{old} crash\n{old} restart"),
+        (["n3"] * 8, "{old} raft.become_follower raft.term={own}"),
+    ],
+)
+def test_losing_elections_does_not_make_a_culprit(challengers: list[str], reaction: str) -> None:
+    assert "n3" not in measure(challenges(challengers, reaction)).remark

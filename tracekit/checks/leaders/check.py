@@ -30,6 +30,7 @@ from tracekit.checks.leaders.roles import (
     other_roles,
     raft_roles,
 )
+from tracekit.checks.leaders.step_downs import CAUSES, StepDowns, explain_step_downs
 from tracekit.checks.raft.batches import Batch, Batches
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import check
@@ -45,6 +46,8 @@ MAX_ENTRIES = 1_000
 MAX_NAMED = 4
 """The remark names up to this many leaders."""
 LONG_VACANCY_NS = 1_000_000_000
+MIN_CHALLENGES = 3
+"""Any server may lose an election or two."""
 
 Entry = dict[str, Any]
 
@@ -82,6 +85,7 @@ class Leadership:
     trace: Trace
     rows: Int64
     reigns: Reigns
+    step_downs: StepDowns
     vacancies: Vacancies
     lengths: Int64
     elections: Groups[Candidacies]
@@ -117,18 +121,29 @@ class Leadership:
 
     def leaders(self) -> Iterator[Entry]:
         """Each reign as JSON."""
-        for reign in self.first_reigns():
+        for number, reign in enumerate(self.first_reigns()):
+            code, cause = self._describe_cause(number)
             yield {
                 "leader": reign.leader,
                 "term": reign.term,
                 "ended": ENDINGS[reign.ending],
                 "ended code": ENDING_CODES[reign.ending],
+                "cause": cause,
+                "cause code": code,
                 "group": reign.group or None,
                 "from": self.trace.event(reign.first_row),
                 "to": self.trace.event(reign.last_row),
                 "from, ns": reign.from_ns,
                 "to, ns": reign.to_ns,
             }
+
+    def _describe_cause(self, reign: int) -> tuple[str | None, str | None]:
+        ends = self.step_downs
+        if ends.cause[reign] < 0:
+            return None, None
+        code, words = CAUSES[ends.cause[reign]]
+        term = f"{self.roles.word} {ends.term[reign]}"
+        return code, words.format(term=term, candidate=self.name(ends.candidate[reign]))
 
     def without_leader(self) -> Iterator[Entry]:
         """Each vacancy as JSON."""
@@ -218,6 +233,7 @@ def _measure(roles: Roles, names: Sequence[str], trace: Trace, rows: Int64) -> l
     time = times_of(roles.view)
     reigns = reigns_of(roles, time)
     failed = failed_candidacies(roles, reigns)
+    step_downs = explain_step_downs(roles, reigns, time)
     availability = Availability(roles, reigns, time)
     outages = availability.outages
     vacancies = _find_vacancies(availability, failed.at)
@@ -235,6 +251,7 @@ def _measure(roles: Roles, names: Sequence[str], trace: Trace, rows: Int64) -> l
                 trace=trace,
                 rows=rows,
                 reigns=reigns[led],
+                step_downs=step_downs[led],
                 vacancies=vacancies[vacant],
                 lengths=lengths[vacant],
                 elections=own_elections,
@@ -308,6 +325,7 @@ def leaders(execution: Execution, options: Options) -> CheckResult:
         _describe_leaders(groups),
         _describe_vacancies(lengths, groups),
         _describe_failures(reasons, groups[0]),
+        next(filter(None, map(_describe_challenger, groups)), ""),
     )
     changed = any(len(group.reigns) > 1 for group in groups)
     return CheckResult(
@@ -358,6 +376,24 @@ def _describe_vacancies(lengths: Int64, groups: Sequence[Leadership]) -> str:
     if len(lengths) == 1:
         return total
     return f"{total} in {len(lengths):,} periods (longest {duration(int(lengths.max()))})"
+
+
+def _describe_challenger(group: Leadership) -> str:
+    """Names a server whose lost elections began most changes of leader."""
+    challenged = group.step_downs[group.step_downs.challenger >= 0]
+    if len(challenged) < MIN_CHALLENGES:
+        return ""
+    challenger = int(np.argmax(np.bincount(challenged.challenger)))
+    own = challenged[challenged.challenger == challenger]
+    changes = len(group.reigns) - 1
+    if len(own) < MIN_CHALLENGES or 2 * len(own) <= changes:
+        return ""
+    where = f" in group {group.group}" if group.group else ""
+    share = f"{len(own):,} of {changes:,} changes of leader{where}"
+    name = group.name(challenger)
+    if own.is_deposed.all():
+        return f"{name} caused {share}: it deposed the leader, and then lost the election"
+    return f"{name} campaigned first in {share}, and won none of them"
 
 
 def _describe_failures(reasons: Counter[str | None], group: Leadership) -> str:

@@ -72,8 +72,16 @@ class _Terms(Facts):
     term: Int64
 
 
-def _terms(view: Timeline, at: Int64, term: Int64) -> _Terms:
+def terms_at(view: Timeline, at: Int64, term: Int64) -> _Terms:
+    """Returns some terms, each with the section of an event."""
     return _Terms(at, view.sections.of(at), term)
+
+
+def highest_term_at(view: Timeline, at: Int64) -> Int64:
+    """Returns the term or the ballot that each event shows its process to know of, or -1."""
+    names = ("raft.term", "paxos.promised", "paxos.message_promised")
+    highest: Int64 = np.maximum.reduce([view.numbers(name)[at] for name in names])
+    return highest
 
 
 def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
@@ -86,8 +94,8 @@ def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
     repeated = roles.stands[until] & (roles.tentative[until] == roles.tentative[at])
     term = roles.term[at]
     tentative = roles.tentative[at]
-    led_terms = _terms(view, reigns.at, reigns.term)
-    was_led = (term >= 0) & _terms(view, at, term).among(led_terms, "section", "term")
+    led_terms = terms_at(view, reigns.at, reigns.term)
+    was_led = (term >= 0) & terms_at(view, at, term).among(led_terms, "section", "term")
     lost = ended & np.where(tentative, repeated, ~roles.leads[until] & ~was_led)
     at = at[lost]
     until = until[lost]
@@ -132,22 +140,16 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
     records_requests = view.sections.having(asked.at)[section]
     if isinstance(view, ServerStates) and not records_requests.all():
         votes = recorded_votes(view).first("candidate", "term")
-        by_term = _terms(view, votes.at, votes.term).per("section", "term")
+        by_term = terms_at(view, votes.at, votes.term).per("section", "term")
         contested = by_term.where(np.diff(by_term.bounds) > 1).facts
-        was_contested = _terms(view, failed.at, failed.term).among(contested, "section", "term")
+        was_contested = terms_at(view, failed.at, failed.term).among(contested, "section", "term")
         split = np.where(records_requests, split, was_contested & ~roles.tentative[failed.at])
 
     crashed = view.kind(Kind.CRASH)[failed.until]
-    higher = np.maximum.reduce(
-        [
-            view.numbers(name)[failed.until]
-            for name in ("raft.term", "paxos.promised", "paxos.message_promised")
-        ]
-    )
     outbid = (
         ~(roles.stands | view.kind(Kind.RESTART))[failed.until]
         & (failed.term >= 0)
-        & (higher > failed.term)
+        & (highest_term_at(view, failed.until) > failed.term)
     )
     return np.select(
         [unreachable, peers(refusal == STALE_LOG) > 0, split, crashed, outbid],

@@ -23,6 +23,7 @@ ROLE_FIELDS = (
 ELECTION_EVENTS = (
     "raft.request_vote", "raft.request_vote_response", "raft.pre_vote", "raft.pre_vote_response", "raft.become_leader",
     "raft.become_candidate", "raft.become_pre_candidate", "raft.become_follower", "raft.init", "raft.bootstrap",
+    "raft.timeout_now",
 )  # fmt: skip
 _of_elections = columns(
     *ROLE_FIELDS,
@@ -35,6 +36,7 @@ _of_elections = columns(
     "zab.epoch",
     "lock.*",
     "fault.process",
+    "fault.groups",
     "server.peer",
 )
 

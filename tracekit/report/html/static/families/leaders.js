@@ -121,7 +121,7 @@ function rowsOf({ word, unit, last, leaders, gaps, elections, faults }) {
       if (ending === "unknown") add(`${p.leader} leads`, p, "leader unsure", [term(p), p.term?.toString()], `${led}. The recording does not show when that ended.`);
       else {
         const whole = ending === "still-leading" ? { ...p, end: last } : p;
-        add(`${p.leader} leads`, whole, "leader", [term(p), p.term?.toString()], `${led}${lasting(whole)}, ${ENDINGS.get(ending)}.`);
+        add(`${p.leader} leads`, whole, "leader", [term(p), p.term?.toString()], `${led}${lasting(whole)}, ${p.cause ? `until ${p.cause}` : ENDINGS.get(ending)}.`);
       }
     }
     const name = own(gaps).every(({ certain }) => certain) ? "no leader" : "no known leader";
