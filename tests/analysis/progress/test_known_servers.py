@@ -296,3 +296,24 @@ def test_the_page_quotes_a_skipped_log_unless_it_may_have_no_lines(ending, lines
 )
 def test_a_header_is_left_out_and_the_message_is_kept(line, message):
     assert without_header(line) == message
+
+
+def test_a_follower_has_its_own_warning_and_its_snapshots_quoted():
+    follows = (
+        0,
+        '[INFO]  raft: entering follower state: follower="Node at 10.0.0.2:7000 [Follower]"',
+    )
+    installs = repeat("[INFO]  raft: Installed remote snapshot", 30, 90, 5)
+    mismatch = "[WARN]  raft: previous log term mis-match"
+
+    def quoted(leader, follower):
+        write([*ELECTED, *leader], "s1.log")
+        write([follows, *installs, *follower], "s2.log")
+        return [(count, place) for _, count, place in list_errors(tracekit.analyze("."))]
+
+    assert quoted(repeat(WARNING, 30, 90, 2), repeat(mismatch, 30, 90, 5)) == [
+        (30, "s1.log:32"),
+        (12, "s2.log:25"),
+        (12, "s2.log:24"),
+    ]
+    assert quoted([], []) == []

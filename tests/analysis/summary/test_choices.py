@@ -156,3 +156,9 @@ def test_a_fatal_message_of_several_lines_is_quoted_from_its_start():
 def test_a_time_long_before_the_end_has_its_year():
     text = shown(["2030-06-01 23:00:00 ERROR disk is full", *stamp(["ERROR disk is full"])])
     assert "2 × 2030-06-01 23:00:00 to 2031-05-06 09:00:00" in text
+
+
+def test_one_log_does_not_crowd_out_the_repeated_warning_of_another():
+    warnings = [error.replace("ERROR", "WARN") for error in ERRORS[:8]]
+    follower = [*["INFO waits"] * 3, "WARN the terms differ", *["INFO waits"] * 4]
+    assert "the terms differ" in shown(stamp(warnings * 30), stamp(follower * 30))

@@ -10,6 +10,7 @@ have been there all along. So several orders take turns:
 Each line comes with its count and its times, which lets the reader tell these apart.
 """
 
+import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, islice
@@ -19,7 +20,7 @@ import pyarrow as pa
 
 from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.digest import count_entries
-from tracekit.analysis.summary.model import LAST_ERRORS, LogSummary, Part
+from tracekit.analysis.summary.model import LAST_ERRORS, LogSummary, Part, first_of_each_log
 from tracekit.analysis.summary.one_log import CountedLog
 from tracekit.analysis.summary.tally import Tally
 from tracekit.base.arrays import Bool, Int64, isin, order_by
@@ -36,6 +37,7 @@ MAX_LOOPS = 3
 MIN_REPEATS = 5
 LAST_LINES = 3
 SAME_MOMENT_NS = 2 * 10**9
+INSTALLED = r"(?i)\b(?:installed|restored|applied) (?:\w+ ){0,2}snapshot"
 NO_LINES = np.empty(0, np.int64)
 
 
@@ -78,6 +80,8 @@ def summarize_last_errors(
     ]
     others = [one for one in repeated.values() if one not in errors[:LAST_ERRORS]]
     parts = {Part.ERRORS: [one for one in errors if one not in others], Part.REPEATED: others}
+    if repeated:
+        parts[Part.REPEATED] = others + shapes.quote_installs()
     if is_waiting and not others:
         is_last_warning = (shapes.gravity == Gravity.WARNING) & shapes.is_recent
         warnings = shapes.quote_trouble(is_last_warning, set())
@@ -132,9 +136,16 @@ def _choose_parts(logs: Sequence[CountedLog]) -> dict[Part, list[Quote]]:
         Part.BLOCKED: blocked,
         Part.LAST: _choose_last(logs, shown),
         Part.ERRORS: shapes.quote_trouble(is_error, shown),
-        Part.WARNINGS: shapes.quote_trouble(gravity == Gravity.WARNING, shown),
+        Part.WARNINGS: _hear_other_log(shapes.quote_trouble(gravity == Gravity.WARNING, shown)),
         Part.REPEATED: shapes.quote_distinct(shapes.rank_repeated(), shown),
     }
+
+
+def _hear_other_log(quotes: list[Quote]) -> list[Quote]:
+    """Moves a second log's repeated line up to third place, so that one log cannot crowd it out."""
+    repeated = (one for one in quotes if one.count >= MIN_REPEATS and not one.is_minor)
+    other = list(first_of_each_log(repeated))[1:2]
+    return list(dict.fromkeys(quotes[:2] + other + quotes))
 
 
 class _Shapes:
@@ -224,6 +235,12 @@ class _Shapes:
         ranked = _sort(np.flatnonzero(is_wanted), -self.near_end)
         loops = self.quote_distinct(ranked, set())
         return [replace(one, is_recent=True, complains=True) for one in loops]
+
+    def quote_installs(self) -> list[Quote]:
+        """Quotes the line of a server that keeps installing snapshots, and so may never catch up."""
+        labels = self.words.labels
+        shapes = [shape for shape in self.rank_repeated() if re.search(INSTALLED, labels[shape])]
+        return [one for one in self.quote_distinct(shapes, set()) if not one.complains][:1]
 
     def quote_panics(self) -> list[Quote]:
         """Quotes some panics."""

@@ -114,7 +114,7 @@ def _fit_brief(summary: LogSummary, wording: Wording, width: int) -> Blocks:
     chosen.sort(key=lambda key: len(wording.wrap_entry(key[1], width, BRIEF_ROWS)))
     blocks: Blocks = {}
     for part, one in chosen:
-        room = BRIEF_ROWS - sum(map(len, blocks.values()))
+        room = max(BRIEF_ROWS, SHORT * len(chosen)) - sum(map(len, blocks.values()))
         share = min(room // (len(chosen) - len(blocks)), LONG)
         blocks[part, one] = wording.wrap_entry(one, width, share)
     return blocks

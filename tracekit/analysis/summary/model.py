@@ -1,6 +1,6 @@
 """What a summary of some logs holds."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from enum import StrEnum
 from typing import Any
@@ -22,9 +22,22 @@ class Part(StrEnum):
 
 
 LAST_ERRORS = 2
-"""A brief summary shows this many errors, and one loop."""
+MAX_REPEATED = 4
+"""A brief summary shows this many errors, and this many repeated lines."""
 TROUBLE = (Part.TEST, Part.PANIC, Part.BLOCKED, Part.ERRORS, Part.WARNINGS)
 """The parts that a healthy log need not have."""
+
+
+def first_of_each_log(quotes: Iterable[Quote]) -> Iterator[Quote]:
+    """Yields each log's first complaint and its first other line.
+
+    One server's complaints about another are often more frequent than that one's own, which say why.
+    """
+    seen: set[tuple[str, bool]] = set()
+    for one in quotes:
+        if (one.log, one.complains) not in seen:
+            seen.update((log, one.complains) for log in (one.log, *one.others))
+            yield one
 
 
 @immutable_value
@@ -62,9 +75,12 @@ class LogSummary:
     def select_brief(self) -> LogSummary:
         """Returns the quotes that a brief summary shows by default."""
         most = {Part.ERRORS: LAST_ERRORS}
-        return replace(
-            self, parts={part: own[: most.get(part, 1)] for part, own in self.parts.items()}
-        )
+        parts = {part: own[: most.get(part, 1)] for part, own in self.parts.items()}
+        if Part.REPEATED in parts:
+            parts[Part.REPEATED] = tuple(first_of_each_log(self.parts[Part.REPEATED]))[
+                :MAX_REPEATED
+            ]
+        return replace(self, parts=parts)
 
     def list_last_errors(self) -> list[dict[str, Any]]:
         """Returns the quotes of a brief summary, as the JSON contract has them."""
