@@ -60,6 +60,11 @@ def test_only_numbers_that_name_a_process_get_a_noun() -> None:
     )
 
 
+@pytest.mark.parametrize("text", ["4 calls ended.", "4 of 5 replicas are faulty.", "5 s passed."])
+def test_a_count_is_not_a_process_of_the_same_name(text: str) -> None:
+    assert with_subjects(text, "45") == text
+
+
 def test_long_names_of_rules_fit_the_terminal() -> None:
     names = [f"monitor.a-rule-with-a-rather-long-name-{k}" for k in range(4)]
     checks = tuple(CheckResult({"events": 2}, check=name, required=True) for name in names)

@@ -12,6 +12,8 @@ from typing import Any
 SHOWN = 120
 """Characters of an unreadable line that a message quotes."""
 UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
+COUNTED = r" (?:of|more|other|[nµm]?s|min|(?:call|operation|event)s?)\b"
+"""Matches the words that show the number before them to be a count."""
 Style = Callable[[str, str], str]
 """Colors a string according to its role: ``style(text, "violated")``."""
 
@@ -48,7 +50,7 @@ def both(names: Sequence[str]) -> str:
 def with_subjects(text: str, processes: Container[str]) -> str:
     """Puts "Process" before a process's number that starts a sentence.
 
-    Examples are ``Process 5`` and ``Processes 1 and 2``.
+    Examples are ``Process 5`` and ``Processes 1 and 2``. A count, as in ``5 calls``, is left alone.
     """
 
     def subject(found: re.Match[str]) -> str:
@@ -56,7 +58,7 @@ def with_subjects(text: str, processes: Container[str]) -> str:
             return f"{'Processes' if found[2] else 'Process'} {found[0]}"
         return found[0]
 
-    return re.sub(r"(?:^|(?<=\. ))(\d+)(?=,? |'s )((?:, \S+)* and )?", subject, text)
+    return re.sub(rf"(?:^|(?<=\. ))(\d+)(?!{COUNTED})(?=,? |'s )((?:, \S+)* and )?", subject, text)
 
 
 def family_of(check: str) -> str:

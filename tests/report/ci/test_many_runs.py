@@ -229,3 +229,19 @@ def test_a_fatal_message_outranks_an_unusual_remark():
     ending = "    a_test.go:5: retrying\napply error: index 3 differs\nFAIL\tlab\t0.1s\n"
     write("runs/fatal.log", f"=== RUN   TestPay\n{timed(TURNS)}{ending}")
     assert "TestPay: apply error: index 3 differs" in table_of(analyze("runs").out)
+
+
+def test_runs_are_alike_only_if_a_similar_share_of_their_operations_succeeded():
+    write("tracekit.toml", "join = false")
+    for run, succeeded in enumerate([2, 4, 38, 39]):
+        calls = [("write", "ok"), *[("read", "ok")] * (succeeded - 1)]
+        calls += [("read", "fail")] * (40 - succeeded)
+        rows = [
+            f"{{:process 0, :type :{kind}, :f :{f}, :value 1}}\n"
+            for f, outcome in calls
+            for kind in ("invoke", outcome)
+        ]
+        write(f"runs/{run}.edn", "".join(rows))
+    out = analyze("runs").out
+    assert "2 of 40 operations succeeded (and 1 run like it)" in out
+    assert "38 of 40 operations succeeded (and 1 run like it)" in out

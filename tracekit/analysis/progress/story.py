@@ -196,7 +196,8 @@ def as_notes(sentences: Iterable[tuple[str, int]], trace: Trace) -> tuple[Note, 
     """Gives each sentence the name and the place of its event."""
     notes = []
     for sentence, row in sentences:
-        text = with_subjects(sentence, trace.processes)
+        own, colon, quoted = sentence.partition(": ")
+        text = with_subjects(own, trace.processes) + colon + quoted
         notes.append(
             Note(text) if row == NO_EVENT else Note(text, trace.event(row), trace.source(row))
         )

@@ -9,7 +9,7 @@ from tracekit.inputs.find.table_parts import natural_order
 from tracekit.report.ci.groups import RunGroup, count_statuses, name_runs
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status, list_statuses
 from tracekit.report.finding import LABEL, beside
-from tracekit.report.headline import caveats
+from tracekit.report.headline import about_operations, caveats
 from tracekit.trace.run import PROGRESS
 
 MAX_NAMED = 8
@@ -123,10 +123,11 @@ def _list_names(names: Sequence[str], most: int) -> str:
 
 def _list_caveats(runs: dict[str, CheckedRun]) -> list[str]:
     """What limits the passes of some runs, by name. Where they differ, the weakest is the example."""
-    alike: dict[str, dict[str, str]] = defaultdict(dict)
+    alike: dict[tuple[str, int], dict[str, str]] = defaultdict(dict)
     for name in sorted(runs, key=lambda name: _measure_evidence(runs[name])):
         for phrase in filter(None, caveats(runs[name].result).split("; ")):
-            alike[re.sub(r"\d[\d,]*|s\b", "", phrase)][name] = phrase
+            words = re.sub(r"\d[\d,]*|s\b", "", phrase)
+            alike[words, _grade_success(runs[name], phrase)][name] = phrase
 
     common = []
     partial = []
@@ -138,6 +139,14 @@ def _list_caveats(runs: dict[str, CheckedRun]) -> list[str]:
             more = f" (and {count(len(phrases) - 1, 'run')} like it)" if len(phrases) > 1 else ""
             partial.append(f"in {weakest}: {phrase}{more}")
     return [f"in each: {'; '.join(common)}", *partial] if common else partial
+
+
+def _grade_success(run: CheckedRun, phrase: str) -> int:
+    """Tells apart runs in which none, few, most or nearly all operations succeeded."""
+    operations = run.result.operation_count
+    if not operations or phrase not in about_operations(operations)[:1]:
+        return 0
+    return sum(operations.succeeded > share * operations.total for share in (0, 0.5, 0.9))
 
 
 def _measure_evidence(run: CheckedRun) -> tuple[int, int]:
