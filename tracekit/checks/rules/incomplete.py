@@ -105,10 +105,12 @@ def describe_missing(execution: Execution, field: str, row: int) -> Statement:
     source = trace.source(row)
     problem = "negative" if column is not None and column.at(row) is not None else "missing"
     where = f" ({source})" if source else ""
-    # Other events have the field, so this kind of log does record it.
-    return Statement(
-        Why.FIELD_MISSING, f"{field} is {problem} at {trace.event(row)}{where}", excusable=False
-    )
+    # Other events have the field, so this kind of log does record it. But a Recorder cannot name
+    # a message whose sender records nothing.
+    context = trace.get("recorder.context")
+    has_no_sender = field == "message" and context is not None and context.at(row) == "none"
+    sentence = f"{field} is {problem} at {trace.event(row)}{where}"
+    return Statement(Why.FIELD_MISSING, sentence, excusable=has_no_sender)
 
 
 class IncompleteEvents:

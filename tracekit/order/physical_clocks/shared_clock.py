@@ -109,7 +109,8 @@ def compare_clocks(
         return Clocks(Basis.DECLARED, skew, 0, None)
     # A history names its clients' clock. Servers on the same machine read that clock too.
     is_one_machine = trace.run.sources and share_a_machine(trace, processes)
-    if declared and not is_one_machine:
+    names = set(map(str, trace.run.clocks.values()))
+    if declared and not (is_one_machine and has_named_clock and len(names) == 1):
         return Clocks(Basis.DECLARED, skew, None, None)
     # If this trace is one part of a long run, the proof may be in another part.
     if trace.outline and trace.outline.clocks_differ:

@@ -147,7 +147,7 @@ class CheckedRun:
     @property
     def name(self) -> str:
         """``runs/a.jsonl``, ``runs/n1.log and 2 more files``."""
-        first, *more = sorted(self.files)
+        first, *more = sorted(self.files, key=lambda file: (file.count(os.sep), file))
         return clean(os.path.normpath(first)) + (
             f" and {count(len(more), 'more file')}" if more else ""
         )
