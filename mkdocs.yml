@@ -45,6 +45,7 @@ nav:
       - guides/raft-lab.md
       - guides/cluster-down.md
       - guides/orders.md
+      - guides/slow-calls.md
       - guides/text-logs.md
       - guides/tables.md
       - guides/replicated-stores.md

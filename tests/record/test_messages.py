@@ -200,3 +200,30 @@ def test_record_reports_tracebacks_and_keeps_only_the_files_of_recorders(capsys)
     assert "n2 logged 1 traceback, starting at history-logs/n2.log:2:" in output
     assert "ZeroDivisionError: division by zero" in output
     assert "history-logs/n3/n3.jsonl" in output and "data.jsonl" not in output
+
+
+@needs_unix
+@pytest.mark.slow
+def test_paths_lead_through_a_server_that_records_in_node(monkeypatch):
+    monkeypatch.setenv("IN_NODE", "1")
+    assert tracekit("record", EXAMPLE, *SHORT, "--timeout=60s") == 0
+    result = analyze(".")
+    assert result.verdict is Verdict.HOLDS
+    assert result["clock.vector"].verdict is Verdict.HOLDS
+
+    rows = result.events()
+    reads = rows.index[(rows["kind"] == "ok") & (rows["f"] == "read") & (rows["process"] == "c2")]
+    assert len(reads)
+    for read in reads:
+        path = result.critical_path(read)
+        messages = path["text"][path["kind"] == "message"].tolist()
+        assert messages == ["c2 → n2 get", "n2 → n1 get", "n1 → n2 reply", "n2 → c2 reply"]
+        assert not path["inferred"].any()
+
+
+@needs_unix
+@pytest.mark.slow
+def test_the_run_holds_if_only_the_servers_record():
+    Path("server.py").write_text(EXAMPLE.with_name("server.py").read_text())
+    Path("cluster.py").write_text(EXAMPLE.read_text().replace("send(name)", "None"))
+    assert tracekit("record", "cluster.py", *SHORT, "--timeout=60s", "--then=analyze") == 0

@@ -1,6 +1,7 @@
 """Three servers and a client that records its messages, for `tracekit record`.
 
 DELAY_MS=20 delays the hop from n1 to n3. With STALE=1, n2 and n3 serve stale reads.
+With IN_NODE=1, n2 is replica.mjs.
 """
 
 import json
@@ -18,6 +19,8 @@ SERVER = Path(__file__).resolve().with_name("server.py")
 class Servers(Cluster):
     def command(self, node):
         peers = [f"{peer}={self.proxy(peer, 'client', source=node)}" for peer in self.others(node)]
+        if node == "n2" and os.environ.get("IN_NODE"):
+            return ["node", SERVER.with_name("replica.mjs"), node, self.port(node), *peers]
         command = [sys.executable, SERVER, node, self.port(node), *peers]
         if node == "n3":
             command += ["--delay-ms", os.environ.get("DELAY_MS", "0")]

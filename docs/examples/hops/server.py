@@ -10,6 +10,7 @@ import argparse
 import asyncio
 import json
 from contextlib import closing, suppress
+from pathlib import Path
 
 from tracekit import Recorder
 
@@ -25,9 +26,9 @@ options = parser.parse_args()
 
 recorder = Recorder(f"{options.name}.jsonl", options.name)
 peers = dict(peer.split("=") for peer in options.peers)
-journal = open(f"{options.name}.journal", "a+", buffering=1)  # It keeps the values across a kill.
-journal.seek(0)
-values = dict(map(json.loads, journal))
+journal = Path(f"{options.name}.journal")  # It keeps the values across a kill.
+journal.touch()
+values = dict(map(json.loads, journal.read_text().splitlines()))
 
 
 def send(writer, name, to, key, value):
@@ -58,7 +59,8 @@ async def execute(name, key, value):
         return values.get(key)
     if name != "replicate" and options.name != PRIMARY:
         return await ask(PRIMARY, name, key, value)
-    print(json.dumps([key, value]), file=journal)
+    with journal.open("a") as file:
+        print(json.dumps([key, value]), file=file)
     if name == "replicate" and options.stale:
         asyncio.get_running_loop().call_later(0.1, values.update, {key: value})
         return None

@@ -93,6 +93,22 @@ def test_queued_work_keeps_its_cause_and_a_shared_reader_returns_each_reply(reco
     assert messages_of(tmp_path, "c2:0")[1:3] == ["n1 → n3 copy", "n3 → n1 ack"]
 
 
+def test_a_server_that_is_called_back_answers_both_requests(recorders, tmp_path):
+    c1, _, n1, n2, _ = recorders
+    at_n1 = Context()
+    at_n2 = Context()
+    op = c1.invoke("write", "x", 1)
+    at_n1.run(n1.receive, c1.send("put", to="n1"))
+    at_n2.run(n2.receive, at_n1.run(n1.send, "forward", to="n2"))
+    child = at_n2.copy()
+    child.run(n2.receive, serve(n1, child.run(n2.send, "copy", to="n1"), "n2"))
+    at_n1.run(n1.receive, at_n2.run(n2.send, "done", to="n1"))
+    c1.receive(at_n1.run(n1.send, "done", to="c1"))
+    c1.ok(op)
+    hops = ["n1 → n2 forward", "n2 → n1 copy", "n1 → n2 ack", "n2 → n1 done"]
+    assert messages_of(tmp_path, "c1:0")[1:-1] == hops
+
+
 def test_two_open_calls_of_one_thread_keep_their_own_responses(recorders, tmp_path):
     c1, _, n1, n2, _ = recorders
     first = c1.invoke("read", "x")

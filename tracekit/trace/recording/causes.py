@@ -12,6 +12,9 @@ wait for it, with the event at which their work began::
     n1:19   receives from c2  another request
     n1:20   receives from n2  n1 is listed, so this belongs to the request of n1:17
     n1:21   responds to c1    in the first task, with the cause 20
+
+A listed process may also get a new request, if n2 calls n1 back before it replies. So a task that
+did not work for n1:17 keeps the whole list, and its response to n2 finds the work there.
 """
 
 from collections.abc import Mapping
@@ -32,12 +35,14 @@ class Cause:
     waiting: for this process and for those that wait for it, the seq at which their work began.
     latest: the seq of the work's latest event, other than a send. It causes the next one.
     is_open_call: whether the work is for a call of this process that has not completed.
+    origin: the earlier work of this process that a message has come back to, in another task.
     """
 
     process: str
     waiting: Mapping[str, int]
     latest: int | None = None
     is_open_call: bool = False
+    origin: Cause | None = None
 
 
 class Causes:
@@ -56,15 +61,19 @@ class Causes:
 
     def of_receive(self, seq: int, waiting: Mapping[str, int]) -> Cause:
         """Returns the work that a reply continues, or the new work of a request."""
-        if self._process not in waiting:
+        beginning = waiting.get(self._process)
+        if beginning is None:
             return self.begin(seq, waiting)
-        return self._by_beginning.get(waiting[self._process]) or self.begin(seq, {})
+        current = self.current.get()
+        if current and current.waiting[self._process] == beginning:
+            return current
+        return Cause(self._process, waiting, origin=self._by_beginning.get(beginning))
 
     def of_completion(self, call: Cause) -> Cause:
         """Returns the work whose latest event has completed a call."""
         # A response need not list its caller: it may be from another language, or part of a batch.
         current = self.current.get()
-        if current is None or current.is_open_call:
+        if current is None or (current.origin or current).is_open_call:
             return call
         return max(call, current, key=lambda cause: cause.latest or 0)
 
@@ -72,4 +81,6 @@ class Causes:
         """Notes that the calling task has recorded an event of this work."""
         if kind is not Kind.SEND:
             cause.latest = seq
+        if kind is Kind.RECEIVE and cause.origin:
+            cause.origin.latest = seq
         self.current.set(cause)

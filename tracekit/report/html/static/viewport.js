@@ -353,7 +353,7 @@ export class Viewport {
   get #storyProcesses() {
     const steps = listStepsAndArrows({ story: this.story, events: this.run.events });
     const marked = this.nearby.filter(({ label }) => label).map(({ event }) => event);
-    return new Set([...steps, ...marked, ...this.kept ?? []].map(this.run.laneOf).concat(this.served?.server ?? []));
+    return new Set([...steps, ...this.unfolded, ...marked, ...this.kept ?? []].map(this.run.laneOf).concat(this.served?.server ?? []));
   }
 
   /** The selected events' processes matter most, then those that act or fail during the story. @param {number} process */

@@ -35,7 +35,7 @@ export function draw({ title, took, spans, others, sentences }, data) {
       box(span.start, span.end, ""), span.working.map(([start, end]) => box(start, end, "own")),
       columns.map(({ times }) => times[k]).map((ns, column) => svg("text", { x: columnEnd(column), y: middle + 4, "text-anchor": "end" }, ns ? duration(ns) : "–")));
   };
-  const ticks = d3.ticks(0, took, Math.max(1, Math.floor((right - left) / 120)));
+  const ticks = d3.ticks(0, took, Math.max(1, Math.floor((right - left) / 100)));
   const height = TOP + rowHeight * spans.length + 4;
   const longest = sentences ? sentences.join(" ") : spans.length > 1 && `${most.name} has the longest self time: ${duration(most.own)}.`;
   const notes = [longest, spans.some((span) => span.failed) && "Red spans failed.", others && `${plural(others, sentences ? "shorter step" : "shorter span")} ${others > 1 ? "are" : "is"} not shown.`];
