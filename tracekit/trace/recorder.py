@@ -13,6 +13,7 @@ import time
 import weakref
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from contextvars import ContextVar
 from enum import Enum
 from math import isfinite
 from pathlib import Path
@@ -25,7 +26,6 @@ lazy import platform
 lazy import msgspec
 
 from tracekit.base.descriptors import O_BINARY, unlock
-from tracekit.trace.recording.causes import Cause, Causes
 from tracekit.trace.recording.context import HEADER, Context, header_of, parse_context
 from tracekit.trace.recording.raft_state import RaftState, describe_change, read_fields, read_log
 from tracekit.trace.recording.recovery import ClockState, lock, recover_state
@@ -126,9 +126,14 @@ class Recorder:
         self._in_sync = False
         self._file = -1
         self._state = ClockState()
-        self._operations: dict[int, tuple[dict[str, Any], Cause | None]] = {}
-        self._causes = Causes(self.process)
+        self._operations: dict[int, dict[str, Any]] = {}
+        self._forget_volatile_state()
+
+    def _forget_volatile_state(self) -> None:
         self._raft: RaftState | None = None
+        # A server handles many requests at once, so each thread or task has its own latest event.
+        self._cause: ContextVar[int | None] = ContextVar("cause", default=None)
+        self._calls: ContextVar[tuple[int, ...]] = ContextVar("calls", default=())
 
     def __enter__(self) -> Recorder:
         return self
@@ -147,21 +152,24 @@ class Recorder:
         return self._state.seq
 
     @property
-    def cause(self) -> Cause | None:
-        """The request or call that this thread or task works for, as an opaque object.
+    def cause(self) -> int | None:
+        """The seq of the event that this thread or task is acting on, such as a request's receive.
 
-        Events name their cause by themselves, in the task that received the request and in the tasks
-        that it starts. If you hand work to a queue or a thread, hand this on too, and pass it to the
-        first `send`, `inject` or `event` of that work.
+        Its next event names that as its cause, and so do the tasks that it starts. If you hand work
+        to a queue or a thread, hand this on too, and pass it to each `send`, `inject` or `event`
+        that begins a piece of that work.
         """
-        return self._causes.current.get()
+        return self._cause.get()
 
     def event(
-        self, name: str | None = None, fields: Fields = None, *, cause: Cause | None = None
+        self, name: str | None = None, fields: Fields = None, *, cause: int | None = None
     ) -> str:
         """Records an internal event, and returns its name, such as ``n1:40``."""
         kind = Kind.FAULT if self.process == NEMESIS else Kind.INTERNAL
-        seq, _ = self._record(kind, name, {}, fields, cause=cause)
+        cause = self._choose_cause(cause)
+        seq, _ = self._record(kind, name, {CAUSE: cause}, fields)
+        if cause is not None:
+            self._cause.set(seq)
         return f"{self.process}:{seq}"
 
     def crash(self, name: str | None = None, fields: Fields = None) -> None:
@@ -184,7 +192,7 @@ class Recorder:
         *,
         to: str | None = None,
         fields: Fields = None,
-        cause: Cause | None = None,
+        cause: int | None = None,
     ) -> str:
         """Records a send, and returns the context that the message must carry to `receive`.
 
@@ -192,7 +200,9 @@ class Recorder:
 
         Call it before the message leaves. For a send with several receivers, leave `to` as None.
         """
-        _, context = self._record(Kind.SEND, name, {"peer": to}, fields, cause=cause)
+        cause = self._choose_cause(cause)
+        _, context = self._record(Kind.SEND, name, {"peer": to, CAUSE: cause}, fields)
+        self._cause.set(cause)
         assert context is not None, "a send has a context"
         return context.text()
 
@@ -214,7 +224,7 @@ class Recorder:
         *,
         to: str | None = None,
         fields: Fields = None,
-        cause: Cause | None = None,
+        cause: int | None = None,
     ) -> dict[str, str]:
         """Records a send, and adds its context to the headers under ``tracekit``.
 
@@ -244,7 +254,9 @@ class Recorder:
         """
         named = {"f": f, "key": key}
         op, _ = self._record(Kind.INVOKE, None, {**named, "value": value}, fields)
-        self._operations[op] = named, self.cause
+        self._operations[op] = named
+        still_open = [other for other in self._calls.get() if other in self._operations]
+        self._calls.set((*still_open[:1], op))
         return op
 
     def ok(self, op: int, value: Any = None, *, fields: Fields = None) -> None:
@@ -329,14 +341,22 @@ class Recorder:
     def _complete(self, kind: Kind, op: int, value: Any, fields: Fields) -> None:
         if op not in self._operations:
             raise ValueError(f"operation {op} is not open")
-        named, call = self._operations[op]
-        own = {**named, "op": op, "value": value}
-        if call and self.events > op + 1:  # Otherwise the invoke is the only possible cause.
-            own[CAUSE] = self._causes.of_completion(call).latest
+        own = {**self._operations[op], "op": op, "value": value}
+        if self.events > op + 1:  # Otherwise the invoke is the only possible cause.
+            # If one task has several calls open, its latest event may belong to any of them.
+            is_only_call = self._calls.get() in ((), (op,))
+            own[CAUSE] = max(op, self.cause or 0) if is_only_call else op
         self._record(kind, None, own, fields)
-        if call:
-            call.is_open_call = False
         self._operations.pop(op, None)
+
+    def _choose_cause(self, given: int | None) -> int | None:
+        if given is None:
+            return self.cause
+        if type(given) is not int or not 0 <= given < self.events:
+            raise ValueError(
+                f"cause must come from the property cause of {self.process}'s recorder"
+            )
+        return given
 
     def _record(
         self,
@@ -345,7 +365,6 @@ class Recorder:
         own: dict[str, Any],
         fields: Fields,
         carried: Context | str | None = None,
-        cause: Cause | None = None,
     ) -> tuple[int, Context | None]:
         """Writes one event, and only then updates the state.
 
@@ -353,10 +372,6 @@ class Recorder:
         """
         if fields and (filled := RESERVED & fields.keys()):
             raise ValueError(f"the recorder itself fills in {', '.join(sorted(filled))}")
-        if cause is not None and getattr(cause, "process", None) != self.process:
-            raise ValueError(
-                f"cause must come from the property cause of {self.process}'s recorder"
-            )
         with self._lock:
             if self._busy:
                 raise RuntimeError(
@@ -368,38 +383,19 @@ class Recorder:
                     raise ValueError("the recorder is closed")
                 if not self._in_sync:
                     self._open()
-                cause = self._choose_cause(kind, carried, cause)
-                line, after, context = self._next(kind, name, own, fields, carried, cause)
+                line, after, context = self._next(kind, name, own, fields, carried)
                 self._in_sync = False
                 self._write(line)
                 seq = self._state.seq
                 self._state = after
                 self._in_sync = True
-                if cause is not None:
-                    self._causes.advance(cause, kind, seq)
                 if kind in (Kind.CRASH, Kind.RESTART):
-                    self._raft = None
-                    self._causes = Causes(self.process)
+                    self._forget_volatile_state()
+                elif kind in (Kind.INVOKE, Kind.RECEIVE):
+                    self._cause.set(seq)
                 return seq, context
             finally:
                 self._busy = False
-
-    def _choose_cause(
-        self, kind: Kind, carried: Context | str | None, given: Cause | None
-    ) -> Cause | None:
-        """Returns the work that the next event begins or continues, if any."""
-        seq = self._state.seq
-        match kind:
-            case Kind.INVOKE:
-                return self._causes.begin(seq, {}, is_open_call=True)
-            case Kind.RECEIVE:
-                waiting = carried.waiting if isinstance(carried, Context) else {}
-                return self._causes.of_receive(seq, waiting)
-            case Kind.SEND:
-                return given or self.cause or self._causes.begin(seq, {})
-            case Kind.INTERNAL:
-                return given or self.cause
-        return None
 
     def _next(
         self,
@@ -408,7 +404,6 @@ class Recorder:
         own: dict[str, Any],
         fields: Fields,
         carried: Context | str | None = None,
-        cause: Cause | None = None,
     ) -> tuple[bytes, ClockState, Context | None]:
         """Returns the next event's line, and the state after it.
 
@@ -437,13 +432,11 @@ class Recorder:
             after = ClockState(seq + 1)
         else:
             raise ValueError("the pseudo-process nemesis records faults only")
-        if kind is Kind.SEND and cause:
-            row["message"] = message = f"{self.process}:{seq}"
-            context = Context(self.process, message, after.lamport, after.vclock, cause.waiting)
+        if kind is Kind.SEND:
+            context = Context(self.process, f"{self.process}:{seq}", after.lamport, after.vclock)
+            row["message"] = context.message
         elif kind is Kind.INVOKE:
             row["op"] = seq
-        if cause and cause.latest is not None and kind is not Kind.RECEIVE:
-            row[CAUSE] = cause.latest
         for column, value in own.items():
             if value is not None:
                 row[column] = _to_json_value(value)

@@ -10,8 +10,8 @@ export class Recorder {
   #seq = 0;
   #lamport = 0;
   #vclock = {};
-  /** The request that the running code works for: `{ latest, waiting }`. */
-  #request = new AsyncLocalStorage();
+  /** The seq of the request that the running code works for. */
+  #cause = new AsyncLocalStorage();
 
   constructor(path, name) {
     this.path = path;
@@ -25,33 +25,26 @@ export class Recorder {
     }
   }
 
-  /** Records a request's arrival, and calls `work(sender)`. What that sends is caused by the request. */
-  handle(context, name, work) {
-    const { seq, sender, waiting } = this.#receive(context, name);
-    return this.#request.run({ latest: seq, waiting }, work, sender);
+  /** Records a message's arrival, and returns its sender and the event's seq. */
+  receive(context, name) {
+    const { process: sender, message, lamport = 0, vclock = {} } = JSON.parse(context || "{}");
+    this.#lamport = Math.max(this.#lamport, lamport);
+    for (const [other, count] of Object.entries(vclock)) this.#vclock[other] = Math.max(this.#vclock[other] ?? 0, count);
+    const seq = this.#record({ kind: "receive", name, peer: sender, message, "recorder.context": sender ? undefined : "none" });
+    return { sender, seq };
   }
 
-  /** Records a reply's arrival. It causes what the current request sends next. */
-  receive(context, name) {
-    const { seq } = this.#receive(context, name);
-    const request = this.#request.getStore();
-    if (request) request.latest = seq;
+  /** Records a request's arrival, and calls `work(sender)`. Whatever that sends names the request as its cause. */
+  handle(context, name, work) {
+    const { sender, seq } = this.receive(context, name);
+    return this.#cause.run(seq, work, sender);
   }
 
   /** Records a send, and returns the context for the message. Call it before the message leaves. */
   send(name, to) {
-    const request = this.#request.getStore();
     const message = `${this.name}:${this.#seq}`;
-    this.#record({ kind: "send", name, peer: to, message, "recorder.cause": request?.latest });
-    return JSON.stringify({ process: this.name, message, lamport: this.#lamport, vclock: this.#vclock, waiting: request?.waiting });
-  }
-
-  #receive(context, name) {
-    const { process: sender, message, lamport = 0, vclock = {}, waiting } = JSON.parse(context || "{}");
-    this.#lamport = Math.max(this.#lamport, lamport);
-    for (const [other, count] of Object.entries(vclock)) this.#vclock[other] = Math.max(this.#vclock[other] ?? 0, count);
-    const seq = this.#record({ kind: "receive", name, peer: sender, message, "recorder.context": sender ? undefined : "none" });
-    return { seq, sender, waiting };
+    this.#record({ kind: "send", name, peer: to, message, "recorder.cause": this.#cause.getStore() });
+    return JSON.stringify({ process: this.name, message, lamport: this.#lamport, vclock: this.#vclock });
   }
 
   #record(event) {

@@ -1,7 +1,6 @@
 """The Recorder names each event's cause, although requests interleave."""
 
 import asyncio
-import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from contextvars import Context
@@ -124,14 +123,24 @@ def test_two_open_calls_of_one_thread_keep_their_own_responses(recorders, tmp_pa
     assert messages_of(tmp_path, "c1:2") == ["c1 → n2 get", "n2 → c1 ack"]
 
 
-@pytest.mark.parametrize("waiting", [None, 7, {"c1": "0"}, {"stranger": 0}])
-def test_a_response_need_not_list_who_waits(recorders, tmp_path, waiting):
+def test_lookups_at_one_server_are_not_retries(recorders, tmp_path):
     c1, _, n1, *_ = recorders
     op = c1.invoke("read", "x")
-    response = json.loads(serve(n1, c1.send("get", to="n1"), "c1")) | {"waiting": waiting}
-    assert c1.receive(json.dumps(response)) == "n1"
+    for request in [c1.send("get", to="n1"), c1.send("get", to="n1")]:
+        c1.receive(serve(n1, request, "c1"))
     c1.ok(op)
-    assert messages_of(tmp_path, "c1:0") == ["c1 → n1 get", "n1 → c1 ack"]
+    assert path_of(tmp_path, "c1:0").loc["c1:2", "text"] == "in c1"
+
+
+def test_a_slow_first_attempt_is_not_answered_because_of_the_second(recorders, tmp_path):
+    c1, _, n1, *_ = recorders
+    op = c1.invoke("read", "x")
+    handler = Context()
+    handler.run(n1.receive, c1.send("get", to="n1"))
+    Context().run(n1.receive, c1.send("get", to="n1"))
+    c1.receive(handler.run(n1.send, "ack", to="c1"))
+    c1.ok(op)
+    assert path_of(tmp_path, "c1:0").index.tolist() == ["c1:1", "n1:0", "n1:2", "c1:3", "c1:4"]
 
 
 def test_a_second_attempt_is_a_retry(recorders, tmp_path):
@@ -143,19 +152,9 @@ def test_a_second_attempt_is_a_retry(recorders, tmp_path):
     assert path_of(tmp_path, "c1:0")["text"].iloc[0] == "c1 waits, then retries"
 
 
-def test_another_recorders_cause_is_refused(recorders):
+def test_a_cause_that_is_not_an_earlier_event_is_refused(recorders):
     c1, _, n1, *_ = recorders
     c1.invoke("read", "x")
     with pytest.raises(ValueError, match="n1's recorder"):
         n1.send(cause=c1.cause)
     assert n1.events == 0
-
-
-def test_finished_requests_are_forgotten(recorders):
-    c1, _, n1, *_ = recorders
-    for _ in range(50):
-        op = c1.invoke("read", "x")
-        n1.receive(c1.send(to="n1"))
-        c1.receive(n1.send(to="c1"))
-        c1.ok(op)
-    assert len(c1._causes._by_beginning) == len(n1._causes._by_beginning) == 1

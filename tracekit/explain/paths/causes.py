@@ -4,12 +4,22 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, mask_of, order_by, ordinals
+from tracekit.base.arrays import (
+    Bool,
+    Int64,
+    combine_codes,
+    factorize,
+    mask_of,
+    order_by,
+    starts_run,
+)
 from tracekit.execution import Execution
 from tracekit.order.spans import roots, text_codes
 from tracekit.trace.schema import CAUSE, TIMER, Kind
 
 NONE = -1
+MAX_REPLIES = 100
+"""How many of a call's later receives may be the reply to one of its sends."""
 
 
 class Causes:
@@ -24,6 +34,7 @@ class Causes:
     def __init__(self, execution: Execution) -> None:
         self._execution = execution
         self._trace = trace = execution.trace
+        self._timers = trace.get(TIMER)
         self.parent = np.full(len(trace), NONE)
         rows, causes = self._read_column()
         self.parent[rows] = causes
@@ -65,16 +76,44 @@ class Causes:
     @cached_property
     def trigger(self) -> Int64:
         """Like `root`, but a chain also begins at a timer: a heartbeat works for no one call."""
-        timers = self._trace.get(TIMER)
-        if timers is None:
+        if self._timers is None:
             return self.root
-        return roots(np.where(timers.filled, NONE, self.parent))[0]
+        return roots(np.where(self._timers.filled, NONE, self.parent))[0]
 
     def list_effects(self, invoke: int) -> Int64:
         """Returns the rows of the invoke and of everything that it has caused."""
         rows, sorted_roots = self._by_root
         first, last = np.searchsorted(sorted_roots, [invoke, invoke + 1])
         return rows[first:last]
+
+    def find_last_reply(self, cause: int, row: int) -> int:
+        """Returns the last receive between an event and its cause that came of the same request.
+
+        If there is none, it returns the cause.
+        """
+        order = self._execution.happens_before
+        first, last = order.last_receive[[cause, row]]
+        is_local = self._trace.process[cause] == self._trace.process[row]
+        if first == last or not is_local or self._trace.kind[row] == Kind.RECEIVE:
+            return cause
+        if self._timers is not None and self._timers.has(np.array([row])):
+            return cause
+
+        start = max(first + 1, order.starts[self._trace.process[row]])
+        receives = order.receives[start : last + 1]
+        receives = receives[self.root[receives] == self.root[cause]]
+        request = self.list_local_causes(cause)[-1]
+        replies = (one for one in receives[::-1].tolist() if request in self.list_local_causes(one))
+        return next(replies, cause)
+
+    def list_local_causes(self, row: int) -> list[int]:
+        """Returns an event and its direct and indirect causes in its own process, latest first."""
+        process = self._trace.process
+        local = [row]
+        while (row := int(self.parent[row])) != NONE:
+            if process[row] == process[local[0]]:
+                local.append(row)
+        return local
 
     @cached_property
     def _by_root(self) -> tuple[Int64, Int64]:
@@ -88,20 +127,42 @@ class Causes:
         return self._trace.is_kind(Kind.SEND) & ~mask_of(sends, len(self._trace))
 
     @cached_property
-    def is_retry(self) -> Bool:
-        """Shape (n,): the sends that repeat an earlier one of the same call."""
+    def sends_without_causes(self) -> Bool:
+        """Shape (processes,): which processes send, but record no causes."""
+        senders = self._trace.process[self._trace.is_kind(Kind.SEND)]
+        return mask_of(senders, len(self.is_logged)) & ~self.is_logged
+
+    def is_retry(self, row: int) -> bool:
+        """Whether a send repeats an earlier one of its call, after a timer or for lack of a reply."""
+        earlier = int(self._earlier_attempt[row])
+        if earlier == NONE:
+            return False
+        trace = self._trace
+        invoke = self.root[row]
+        if self._timers is not None and self._timers.filled[row]:
+            return bool(trace.process[row] == trace.process[invoke])
+
+        # Otherwise it may be a broadcast, or one of several lookups.
+        peers = trace.get("peer")
+        is_to_another = peers is not None and peers.at(earlier) != peers.at(row)
+        if is_to_another or self.parent[earlier] != self.parent[row]:
+            return False
+        order = self._execution.happens_before
+        process = trace.process[row]
+        start = max(order.last_receive[earlier] + 1, order.starts[process])
+        receives = order.receives[start : order.starts[process + 1]]
+        replies = receives[self.root[receives] == invoke][:MAX_REPLIES].tolist()
+        return not any(earlier in self.list_local_causes(reply) for reply in replies)
+
+    @cached_property
+    def _earlier_attempt(self) -> Int64:
+        """Shape (n,): for a call's send, its process's previous one with the same name."""
         trace = self._trace
         sends = np.flatnonzero(trace.is_kind(Kind.SEND) & (trace.kind[self.root] == Kind.INVOKE))
-        process = trace.process[sends]
-        index = self._execution.program_order.index[sends]
-        name, peer, timer = (
-            text_codes(trace, field, sends) + 1 for field in ("name", "peer", TIMER)
-        )
-
-        # A caller may try another server after its timer. Otherwise that would be a broadcast.
-        same_request = combine_codes(process, self.root[sends], name)
-        is_callers_timer = (timer > 0) & (process == trace.process[self.root[sends]])
-        tries_again = is_callers_timer & (ordinals(same_request, index) > 0)
-        same_message = combine_codes(self.parent[sends], name, peer)
-        repeats = (timer == 0) & (ordinals(same_message, index) > 0)
-        return mask_of(sends[tries_again | repeats], len(trace))
+        names = text_codes(trace, "name", sends)
+        request = combine_codes(trace.process[sends], self.root[sends], names)
+        order = order_by(request, self._execution.program_order.index[sends])
+        repeats = np.flatnonzero(~starts_run(request[order]))
+        earlier = np.full(len(trace), NONE)
+        earlier[sends[order[repeats]]] = sends[order[repeats - 1]]
+        return earlier

@@ -12,6 +12,10 @@ response may have been set off by other work, such as a heartbeat that carried t
 The walk then ends at the timer. The call had already reached that process, so it waited there: the
 chain is the call's own events up to that wait, and the other work after it.
 
+A handler may start a task for each replica, and wait for those. Its response then names the request
+as its cause, since other tasks received the replies. As with spans, it is taken to have waited for
+the last reply to that request.
+
 If a process records no causes, the messages that can have led to an event are those that it had
 received, and that were sent after the invoke. The walk goes on only if one of them stands out.
 """
@@ -87,7 +91,7 @@ class Chains:
             is_own = self._causes.root[cause] == invoke
             if not (is_own or self._order.surely_precedes(invoke, cause)):
                 break
-            rows.append(cause)
+            rows.append(self._causes.find_last_reply(cause, row) if is_own else cause)
         return rows[::-1]
 
     def _lacks_cause(self, call: int, row: int) -> bool:

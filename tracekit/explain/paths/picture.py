@@ -1,14 +1,14 @@
 """Words a call's path, as the picture ``waterfall`` that the terminal and the report draw."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from itertools import accumulate
 from typing import Any
 
 import numpy as np
 
 from tracekit.analysis.causes.disturbances import Disturbances
-from tracekit.base.words import count, listed, rough_duration
+from tracekit.base.words import count, listed, listed_few, rough_duration
 from tracekit.execution import Execution
 from tracekit.explain.paths.causes import NONE, Causes
 from tracekit.explain.paths.steps import Paths, Step, StepKind
@@ -112,19 +112,21 @@ def _list_doubts(execution: Execution, steps: Sequence[Step]) -> list[str]:
     """Says what the path does not know."""
     trace = execution.trace
 
-    def name_processes(chosen: list[Step]) -> str:
-        return listed(
-            list(dict.fromkeys(trace.processes[trace.process[one.end]] for one in chosen))
-        )
+    def name_processes(rows: Iterable[int]) -> str:
+        return listed_few(list(dict.fromkeys(trace.processes[trace.process[row]] for row in rows)))
 
+    causes = execution.derive(Causes)
+    own = causes.list_effects(steps[0].start)
+    # The replies of these processes cannot be told from those to other requests.
+    silent = own[causes.sends_without_causes[trace.process[own]]].tolist()
     doubts = []
     if not len(execution.happens_before.receives):
         doubts.append("No message links two processes, so the path cannot leave the caller.")
-    if inferred := [step for step in steps if step.is_inferred]:
+    elif inferred := [step.end for step in steps if step.is_inferred] + silent:
         doubts.append(
             f"The path is inferred, because {CAUSE} is missing at {name_processes(inferred)}."
         )
-    if unknown := [step for step in steps if step.kind is StepKind.UNKNOWN]:
+    if unknown := [step.end for step in steps if step.kind is StepKind.UNKNOWN]:
         doubts.append(
             f"It stops in {name_processes(unknown)}, where the next message may be another call's."
         )

@@ -169,7 +169,7 @@ class Paths:
         """Returns ``n1 → n2 append``, ``in n2`` or ``n1 waits for its election timer``."""
         trace = self._trace
         process = trace.processes[trace.process[end]]
-        if self._causes.is_retry[end]:
+        if self._causes.is_retry(end):
             return f"{process} waits, then retries"
         match kind:
             case StepKind.MESSAGE:

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass
 from typing import Any, TypeGuard
 
 lazy import msgspec
@@ -29,18 +29,23 @@ class Context:
     process: the sender.
     message: the message's id, which is the name of the send event and so is unique in the run.
     lamport, vclock: the send's timestamps.
-    waiting: the processes that wait for what the message sets off (see `causes`). It is optional.
     """
 
     process: str
     message: str
     lamport: int
     vclock: Mapping[str, int]
-    waiting: Mapping[str, int] = field(default_factory=dict)
 
     def text(self) -> str:
         """Returns the context as printable ASCII, suitable for an HTTP header."""
-        entry = msgspec.json.encode(self)
+        entry = msgspec.json.encode(
+            {
+                "process": self.process,
+                "message": self.message,
+                "lamport": self.lamport,
+                "vclock": self.vclock,
+            }
+        )
         if entry.isascii():
             return entry.decode()
         return json.dumps(asdict(self), separators=(",", ":"))
@@ -78,11 +83,7 @@ def parse_context(text: object) -> Context | str:
         return "no vector timestamp"
     if not all(map(_is_clock, vclock.values())) or not vclock.get(process):
         return "no vector timestamp"
-    waiting = entry.get("waiting")
-    if not isinstance(waiting, dict):
-        waiting = {}
-    waiting = {name: seq for name, seq in waiting.items() if name in vclock and _is_clock(seq)}
-    return Context(process, message, lamport, vclock, waiting)
+    return Context(process, message, lamport, vclock)
 
 
 def header_of(headers: Any) -> str | bytes | None:
