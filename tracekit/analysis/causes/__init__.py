@@ -11,6 +11,7 @@ This runs after the checks, and only if there is a violation. It never changes a
     loggers.py        which names in those lines are not servers
     spans.py          the same in spans
     story.py          puts these sightings in order, and words the cause
+    two_reads.py      which of two reads that disagree was the stale one
     merges.py         whether a server's merge dropped the write
     dependencies.py   the write that a server applied before one that it depends on
     disturbances.py   the faults, restarts and elections in between

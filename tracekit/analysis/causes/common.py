@@ -14,6 +14,8 @@ from tracekit.checks.consistency.tally import has_tally
 from tracekit.execution import Execution
 from tracekit.results import CheckResult
 
+EITHER_READ = "either-read"
+"""The code of a cause that blames no server."""
 MAX_NAMED = 3
 MAX_COMPARED = 10**8
 """Faults times stale reads. Beyond it, only the first faults are looked at."""
@@ -29,16 +31,18 @@ def common_cause(check: CheckResult, execution: Execution) -> str:
 
     Empty if there is only one. Stale reads are not counted where they are legal.
     """
-    causes = [violation.cause for violation in check.violations if violation.cause]
+    by_culprit = {violation.culprit: violation.cause for violation in check.violations}
+    causes = [cause for cause in by_culprit.values() if cause and cause.code != EITHER_READ]
     # No single response of a cycle of transactions is the wrong one.
     if not causes or has_tally(check) or check.check.startswith("isolation."):
         return ""
     invokes, completions = _stale_reads(check, execution)
-    if execution.trace.find(check.violations[0].culprit or "") in completions.tolist():
+    is_certain = [execution.trace.find(name or "") in completions for name in by_culprit]
+    if is_certain[0]:
         names, codes = _servers(execution, invokes, completions)
         if len(codes) > 1 and (codes >= 0).all():
             counts = {names[code]: int(n) for code, n in enumerate(np.bincount(codes)) if n}
-            if len(codes) >= check.violations_total:
+            if len(codes) >= check.violations_total and all(is_certain):
                 noun = "stale reads"
             else:
                 noun = "reads that were certainly stale"

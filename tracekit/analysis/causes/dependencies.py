@@ -15,10 +15,9 @@ from typing import NamedTuple
 
 from tracekit.analysis.causes.calls import Call, Miss, Witness, reflects
 from tracekit.analysis.causes.merges import find_kept
-from tracekit.analysis.causes.sightings import Evidence, Sighting
+from tracekit.analysis.causes.sightings import Evidence, Sighting, find_first_applies
 from tracekit.analysis.causes.story import Order, Story, describe_step, name_write, start_story
 from tracekit.execution import Execution
-from tracekit.inputs.recognize.server_line import Stage
 from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Cause, Edge, Violation
 
@@ -74,24 +73,17 @@ def find_early_write(
             continue
 
         for source in evidence:
-            early = _find_first_apply(source, suspect.dependent, story.server)
+            early = find_first_applies(source, suspect.dependent).get(story.server)
             if early is None or story.order(early) is Order.AFTER:
                 continue
             if find_kept(early, suspect.dependent, suspect.miss, execution):
                 continue  # The write never became visible here.
-            late = _find_first_apply(source, suspect.dependency, story.server)
+            late = find_first_applies(source, suspect.dependency).get(story.server)
             if late is None and code in NEVER_APPLIED:
                 return _describe(story, suspect, early, None)
             if late and late.log == early.log and late.position > early.position:
                 return _describe(story, suspect, early, late)
     return None
-
-
-def _find_first_apply(source: Evidence, write: Call, server: str) -> Sighting | None:
-    applies = [
-        one for one in source.of_write(write) if one.server == server and one.stage is Stage.APPLIED
-    ]
-    return min(applies, key=lambda one: one.position, default=None)
 
 
 def _describe(story: Story, suspect: Suspect, early: Sighting, late: Sighting | None) -> Cause:

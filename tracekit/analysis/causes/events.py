@@ -95,6 +95,15 @@ class Events:
             int(self.execution.happens_before.messages.send_of[receive]), Stage.SENT
         )
 
+    def request(self, call: Call) -> Sighting | None:
+        """Where a server received a call's request, if the client sent only one."""
+        if self.execution.happens_before.recovered is not None:
+            return None
+        during = self._rows_between(call.invoke, call.completion)
+        sends = during[self.trace.kind[during] == Kind.SEND]
+        receives = np.flatnonzero(isin(self.execution.happens_before.messages.send_of, sends))
+        return self._sighting(int(receives[0]), Stage.RECEIVED) if len(receives) == 1 else None
+
     def participants(self, call: Call) -> list[str]:
         """The servers that messages show were busy between a call's invocation and response."""
         order = self.execution.happens_before

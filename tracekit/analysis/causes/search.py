@@ -5,12 +5,13 @@ from dataclasses import replace
 from itertools import chain
 
 from tracekit.analysis.causes.calls import Miss, Witness, is_named, miss_of
-from tracekit.analysis.causes.common import allows_staleness, common_cause
+from tracekit.analysis.causes.common import EITHER_READ, allows_staleness, common_cause
 from tracekit.analysis.causes.dependencies import Suspect, find_early_write, list_suspects
 from tracekit.analysis.causes.events import Events
 from tracekit.analysis.causes.responders import name_responders
 from tracekit.analysis.causes.sightings import Evidence
-from tracekit.analysis.causes.story import start_story
+from tracekit.analysis.causes.story import Story, start_story
+from tracekit.analysis.causes.two_reads import blame_other_read, find_other_miss, order_writes
 from tracekit.checks.consistency.tally import is_tally
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
@@ -50,51 +51,80 @@ def with_causes(
     suspects = {
         id(one): list_suspects(Witness(one, execution)) for one, _ in misses if id(one) in may_lag
     }
-    sought = [miss for _, miss in misses]
+    others = {id(one): find_other_miss(one, miss, execution) for one, miss in misses}
+    sought = [*(miss for _, miss in misses), *filter(None, others.values())]
     for suspect in chain.from_iterable(suspects.values()):
         sought += [suspect.miss, replace(suspect.miss, write=suspect.dependent)]
     evidence = _evidence(sought, execution, files) if misses else []
-    causes = {
-        id(violation): _find_cause(
-            violation, miss, suspects.get(id(violation)), evidence, execution
-        )
-        for violation, miss in misses
+    traced = {
+        id(one): _add_cause(one, miss, others[id(one)], suspects.get(id(one)), evidence, execution)
+        for one, miss in misses
     }
     if "replica.server" in execution.trace:
-        causes |= {
-            id(one): name_responders(one, execution) for one in violations if id(one) not in causes
-        }
+        for one in violations:
+            if id(one) not in traced:
+                traced[id(one)] = replace(one, cause=name_responders(one, execution))
 
     explained = [
-        replace(
-            check,
-            violations=tuple(
-                replace(one, cause=causes.get(id(one), one.cause)) for one in check.violations
-            ),
-        )
+        replace(check, violations=tuple(traced.get(id(one), one) for one in check.violations))
         for check in checks
     ]
     return [replace(check, common_cause=common_cause(check, execution)) for check in explained]
 
 
-def _find_cause(
+def _add_cause(
     violation: Violation,
     miss: Miss,
+    other: Miss | None,
     suspects: Sequence[Suspect] | None,
     evidence: Sequence[Evidence],
     execution: Execution,
-) -> Cause | None:
-    """What the servers did.
+) -> Violation:
+    """Returns the violation with what the servers did.
 
+    other: the read that is stale instead if the two writes came in the other order.
     suspects: None unless the model allows stale reads.
     """
     if suspects and (cause := find_early_write(violation, suspects, evidence, execution)):
-        return cause
+        return replace(violation, cause=cause)
     may_lag = suspects is not None
     if may_lag and miss.write and not is_named(miss.write, violation.summary):
         miss = replace(miss, write=None)  # The summary is about other writes of a long witness.
+        other = None
+
+    order = order_writes(miss, evidence, execution) if other else None
+    correct = []
+    if other and order and order[0].position > order[1].position:
+        if blamed := blame_other_read(violation, execution):
+            correct.append(violation.events[-1])
+            violation = blamed
+            miss = other
+        order = order[::-1] if blamed else None
+
     story = start_story(violation, miss, evidence, execution)
-    return story.cause(*story.tell(evidence, may_lag=may_lag)) if story else None
+    if story is None:
+        return violation
+    story.after += correct
+    code, summary = story.tell(evidence, may_lag=may_lag)
+    if order:
+        summary = f"{story.add_order(*order)} {summary}"
+    elif other and code != "dropped-write":
+        return replace(violation, cause=_name_both_servers(story, other, evidence))
+    return replace(violation, cause=story.cause(code, summary))
+
+
+def _name_both_servers(story: Story, other: Miss, evidence: Sequence[Evidence]) -> Cause | None:
+    """The cause of a violation in which either of two reads may be the stale one."""
+    violation = story.violation
+    rival = start_story(violation, other, evidence, story.execution)
+    if rival is None:
+        return None
+    summary = (
+        f"{rival.server} served the read of {other.read.text}, and {story.server} the read of "
+        f"{story.miss.read.text}. The servers' records do not show which write came last, so "
+        "either read may be the wrong one."
+    )
+    return Cause(EITHER_READ, summary, story.server, violation.events, violation.edges)
 
 
 def _evidence(misses: Sequence[Miss], execution: Execution, files: LogFiles) -> list[Evidence]:

@@ -76,3 +76,10 @@ class Evidence(Protocol):
 
         None if nothing bounds that.
         """
+
+
+def find_first_applies(source: Evidence, write: Call) -> dict[str, Sighting]:
+    """Each server's first record of applying a write."""
+    applies = [one for one in source.of_write(write) if one.stage is Stage.APPLIED]
+    applies.sort(key=lambda one: one.position, reverse=True)
+    return {one.server: one for one in applies}

@@ -27,7 +27,6 @@ from tracekit.trace.schema import Kind
 ARRIVAL = {
     Stage.RECEIVED: "{write} reached it",
     Stage.APPLIED: "it applied {write}",
-    Stage.SENT: "it forwarded {write}",
 }
 """What a server's first record of a write shows. Any other record shows only that it is the
 first."""
@@ -283,7 +282,12 @@ class Story:
         return "missing-write", f"{summary} It reached {listed(reached)}."
 
     def _by_participants(self, write: Call) -> tuple[str, str] | None:
-        """No event names the write, but messages show that the two calls shared no server."""
+        """Messages show that no server was asked in both calls.
+
+        They do not show who had the write, since a server may get it without being waited for.
+        """
+        if self.execution.trace.kind[write.completion] != Kind.OK:
+            return None
         events = Events(self.execution)
         writers = events.participants(write)
         readers = events.participants(self.miss.read)
@@ -291,18 +295,9 @@ class Story:
             return None
 
         self.involved.update(writers)
-        others = [name for name in readers if name != self.server]
-        if others:
-            heard = f"after hearing only from {listed(others)}"
-        else:
-            heard = "without hearing from another server"
-
-        return (
-            "no-overlap",
-            (
-                f"{self.server} served the read {heard}. Only {listed(writers)} had taken part in "
-                "the write."
-            ),
+        return "no-overlap", (
+            f"{self.server} served the read without a round trip to {listed(writers, 'or')}. "
+            f"The write was acknowledged without waiting for {listed(readers, 'or')}."
         )
 
     def _did(self, one: Sighting) -> str:
@@ -378,6 +373,18 @@ class Story:
             one, f"{text}, {self._gap(one)}after the read" if is_late else text, is_late=is_late
         )
 
+    def add_order(self, older: Sighting, newer: Sighting) -> str:
+        """Adds a server's records of the read's source and of the write, and words their order."""
+        assert self.miss.source is not None, "the order is that of two writes"
+        for one, write in ((older, self.miss.source), (newer, self.miss.write)):
+            is_late = one.server == self.server and self.order(one) is Order.AFTER
+            self._add(one, write, is_late=is_late)
+        verb = "applied" if older.stage is Stage.APPLIED else "received"
+        return (
+            f"{older.server} {verb} {name_write(self.miss.source)} before {self.write}. "
+            f"By that order, the read of {shorten(self.miss.read.text or '', 30)} is the wrong one."
+        )
+
     def _add_row(self, row: int) -> None:
         self.before.append((time_at(self.execution.trace, row), self.execution.witness([row])[0]))
 
@@ -407,7 +414,7 @@ class Story:
             send = source.carrier(arrival)
         else:
             send = None
-        if send is None or send.server == self.server:
+        if send is None or send.server == self.server or arrival.stage not in ARRIVAL:
             return ""
         if self.order(arrival) is Order.BEFORE and self._is_request(source, send):
             return ""
@@ -460,7 +467,7 @@ class Story:
     def cause(self, code: str, summary: str) -> Cause:
         """Inserts the steps into the witness: by time if known, or else just before the read."""
         trace = self.execution.trace
-        *witness, culprit = self.violation.events
+        *witness, culprit = (one for one in self.violation.events if one not in self.after)
         write = self.miss.write
         is_write = [
             write is not None and trace.find(e.event) in (write.invoke, write.completion)
@@ -480,7 +487,7 @@ class Story:
                 earliest = 0
             else:
                 earliest = self._after_write(steps)
-            steps.insert(max(later[0] if later else len(steps), earliest), (time, event))
+            steps.insert(next((at for at in later if at >= earliest), len(steps)), (time, event))
 
         events = [event for _, event in steps]
         if self.served and self.served.event.event != culprit.event:

@@ -63,6 +63,8 @@ from tracekit.trace.provenance.guesses import ANY_FIELD, PASS, Guess, guesses_am
 from tracekit.trace.run import SUBJECTS
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, TIME_IS, Trace, is_converted
 from tracekit.vocabulary.near_misses import misspellings
+lazy from tracekit.analysis.causes import FAMILIES
+lazy from tracekit.analysis.causes.two_reads import blame_other_read
 lazy from tracekit.analysis.verdicts.advice import advise
 lazy from tracekit.analysis.verdicts.call_times import guess_ends
 lazy from tracekit.analysis.verdicts.draft_advice import describe_guess
@@ -119,7 +121,7 @@ def weigh(
 
     weighed = apply_doubts(doubts, results)
     if execution.excerpt is not None:
-        return _as_excerpt(weighed, execution.excerpt)
+        return _as_excerpt(weighed, execution.excerpt, execution)
     results = list(weighed.values())
     if all(result.verdict is Verdict.HOLDS for result in results if result.required):
         return results
@@ -218,17 +220,20 @@ def _left_out(result: CheckResult, field: str, trace: Trace) -> Iterator[Doubt]:
         yield _not_understood(result, shapes, trace)
 
 
-def _as_excerpt(results: Mapping[str, CheckResult], mark: Mark) -> list[CheckResult]:
+def _as_excerpt(
+    results: Mapping[str, CheckResult], mark: Mark, execution: Execution
+) -> list[CheckResult]:
     """Keeps only the violation that an excerpt was made for.
 
     Removing events may have caused or hidden any other.
     """
     own = results.get(mark.check, CheckResult(check=mark.check))
-    shown = [
-        one
-        for one in own.violations
-        if (one.anomaly, one.culprit or "") == (mark.anomaly, mark.event)
-    ]
+    alike = [one for one in own.violations if one.anomaly == mark.anomaly]
+    shown = [one for one in alike if (one.culprit or "") == mark.event]
+    if not shown and mark.check.startswith(FAMILIES):
+        # The servers' events, which are left out, may have shown that another read was stale.
+        blamed = (blame_other_read(one, execution) for one in alike)
+        shown = [one for one in blamed if one and one.culprit == mark.event]
     why = Statement(
         Why.EVENTS_MISSING, f"this is an excerpt, which can show only one violation of {mark.check}"
     )

@@ -1,0 +1,91 @@
+"""Decides which of two reads was stale, if they disagree about the order of two writes.
+
+    c1   |-- writes 9 --|      reads 9
+    c4       |-- writes 10 --|           reads 10
+
+Either read is right by itself, so a check blames the later one. But if the server that took both
+writes had 9 first, the read of 9 was the stale one.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from tracekit.analysis.causes.calls import Miss, Witness, miss_of
+from tracekit.analysis.causes.events import Events
+from tracekit.analysis.causes.merges import find_kept
+from tracekit.analysis.causes.sightings import Evidence, Sighting, find_first_applies
+from tracekit.base.statements import Link, code_of
+from tracekit.checks.consistency.history import history_of
+from tracekit.checks.consistency.session_history import CAUSES
+from tracekit.checks.rules.witness import operation_at
+from tracekit.execution import Execution
+from tracekit.results import Violation
+
+ORDERS = (*CAUSES, Link.REAL_TIME)
+
+
+def find_other_miss(violation: Violation, miss: Miss, execution: Execution) -> Miss | None:
+    """The read of the missed write, unless the calls alone show that this write came last."""
+    write = miss.write
+    source = miss.source
+    # A cas names the value that it replaces.
+    if not write or not source or not write.is_unique or not write.overwrites or write.f == "cas":
+        return None
+    witness = Witness(violation, execution)
+    if witness.precedes(source, write, ORDERS):
+        return None
+    reads = [read for read in witness.reads if read.key == write.key and read.value == write.value]
+    reads.sort(key=lambda read: witness.precedes(source, read, ORDERS))
+    return Miss(reads[-1], source, write) if reads else None
+
+
+def order_writes(
+    miss: Miss, evidence: Sequence[Evidence], execution: Execution
+) -> list[Sighting] | None:
+    """One server's records of a miss's source and write, if they show which came last."""
+    assert miss.source and miss.write, "the reads disagree about two writes"
+    writes = (miss.source, miss.write)
+    pairs = {}
+    for records in evidence:
+        sources, missed = (find_first_applies(records, write) for write in writes)
+        for server in sorted(sources.keys() & missed.keys()):
+            if sources[server].log == missed[server].log:
+                pairs[server] = [sources[server], missed[server]]
+
+    # A server that took both requests orders the writes. Others may get them out of order.
+    first, second = map(Events(execution).request, writes)
+    if first and second and first.server == second.server:
+        if first.server in pairs:
+            pairs = {first.server: pairs[first.server]}
+        pairs.setdefault(first.server, [first, second])
+
+    for pair in pairs.values():
+        if any(find_kept(*both, miss, execution) for both in zip(pair, writes, strict=True)):
+            return None  # A merge picks the winner, whichever arrives last.
+    orders = {one.position < other.position for one, other in pairs.values()}
+    return min(pairs.values(), key=lambda pair: pair[1].time or 0) if len(orders) == 1 else None
+
+
+def blame_other_read(violation: Violation, execution: Execution) -> Violation | None:
+    """The same violation with the other read as its culprit, if that read can have been stale."""
+    miss = miss_of(violation, execution)
+    other = miss and find_other_miss(violation, miss, execution)
+    if not other or not other.write:
+        return None
+    if not Witness(violation, execution).precedes(other.write, other.read, ORDERS):
+        return None
+
+    name = execution.trace.event
+    stale = operation_at(execution, name(other.read.completion))
+    events = sorted(violation.events, key=lambda one: operation_at(execution, one.event) == stale)
+    blamed = replace(violation, events=tuple(events), moment=None)  # It marks the former culprit.
+    if all(code_of(edge.reason) is not Link.REAL_TIME for edge in violation.edges):
+        return blamed  # The summary of a cycle takes no side.
+
+    history = execution.derive(history_of)
+    write = operation_at(execution, name(other.write.invoke))
+    writer = "it" if history.who(write) == history.who(stale) else history.who(write)
+    newer = history.value(write)
+    summary = f"{history.did(stale)}, but {writer} had already replaced it with {newer}."
+    facts = {**violation.facts, **history.facts(stale), "values": [history.value(stale), newer]}
+    return replace(blamed, summary=summary, facts=facts)
