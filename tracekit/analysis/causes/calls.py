@@ -148,6 +148,7 @@ class Witness:
     def __init__(self, violation: Violation, execution: Execution) -> None:
         self._history = history = execution.derive(_History)
         self._edges = violation.edges
+        self.uses_real_time = any(code_of(edge.reason) is Link.REAL_TIME for edge in self._edges)
         operations = {
             event.event: operation_at(execution, event.event) for event in violation.events
         }
@@ -170,6 +171,18 @@ class Witness:
         while newest := {edge.end for edge in edges if edge.start in newest} - reached:
             reached |= newest
         return self._names.get(second.invoke) in reached
+
+    def is_earlier(self, first: Call, second: Call) -> bool:
+        """Whether one call precedes another causally, or in real time if the witness uses that."""
+        if self.precedes(first, second, (*CAUSES, Link.REAL_TIME)):
+            return True
+        operations = self._history.operations
+        end = operations.end[operations.completion == first.completion]
+        start = operations.start[operations.invoke == second.invoke]
+        skew = operations.real_time.skew_ns
+        if not self.uses_real_time or skew is None or not len(end) or not len(start):
+            return False
+        return int(end[0]) + skew < int(start[0])
 
 
 def reflects(read: Call, write: Call) -> bool:

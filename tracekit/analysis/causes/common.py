@@ -39,7 +39,7 @@ def common_cause(check: CheckResult, execution: Execution) -> str:
     invokes, completions = _stale_reads(check, execution)
     is_certain = [execution.trace.find(name or "") in completions for name in by_culprit]
     if is_certain[0]:
-        names, codes = _servers(execution, invokes, completions)
+        names, codes = find_servers(execution, invokes, completions)
         if len(codes) > 1 and (codes >= 0).all():
             counts = {names[code]: int(n) for code, n in enumerate(np.bincount(codes)) if n}
             if len(codes) >= check.violations_total and all(is_certain):
@@ -68,8 +68,10 @@ def _stale_reads(check: CheckResult, execution: Execution) -> tuple[Int64, Int64
     return np.where(invokes >= 0, invokes, completions), completions
 
 
-def _servers(execution: Execution, invokes: Int64, completions: Int64) -> tuple[list[str], Int64]:
-    """Some names, and for each read the index of its server among them, or -1."""
+def find_servers(
+    execution: Execution, invokes: Int64, completions: Int64
+) -> tuple[list[str], Int64]:
+    """Some names, and for each call the index of its server among them, or -1."""
     trace = execution.trace
     column = trace.get("replica.server")
     if column is not None and column.texts is not None:

@@ -18,7 +18,6 @@ from tracekit.analysis.causes.sightings import Evidence, Sighting
 from tracekit.base.locations import parse_event
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import duration, listed, shorten
-from tracekit.checks.consistency.session_history import CAUSES
 from tracekit.execution import Execution
 from tracekit.inputs.recognize.server_line import Stage
 from tracekit.results import SERVES, Cause, Edge, Violation, WitnessEvent
@@ -222,7 +221,7 @@ class Story:
         witness = Witness(self.violation, self.execution)
         if older and witness.precedes(older, write):
             why = "is causally later"
-        elif older and witness.precedes(older, write, (*CAUSES, Link.REAL_TIME)):
+        elif older and witness.is_earlier(older, write):
             why = "started later"
         else:
             return "dropped-write", f"{dropped} and kept {value}."
@@ -376,9 +375,12 @@ class Story:
     def add_order(self, older: Sighting, newer: Sighting) -> str:
         """Adds a server's records of the read's source and of the write, and words their order."""
         assert self.miss.source is not None, "the order is that of two writes"
+        others = self.before
+        self.before = []  # At equal times, these go ahead of the sends that follow from them.
         for one, write in ((older, self.miss.source), (newer, self.miss.write)):
             is_late = one.server == self.server and self.order(one) is Order.AFTER
             self._add(one, write, is_late=is_late)
+        self.before += others
         verb = "applied" if older.stage is Stage.APPLIED else "received"
         return (
             f"{older.server} {verb} {name_write(self.miss.source)} before {self.write}. "

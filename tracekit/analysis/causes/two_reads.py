@@ -10,33 +10,34 @@ writes had 9 first, the read of 9 was the stale one.
 from collections.abc import Sequence
 from dataclasses import replace
 
-from tracekit.analysis.causes.calls import Miss, Witness, miss_of
+from tracekit.analysis.causes.calls import Call, Miss, Witness, miss_of
+from tracekit.analysis.causes.common import find_servers
 from tracekit.analysis.causes.events import Events
 from tracekit.analysis.causes.merges import find_kept
 from tracekit.analysis.causes.sightings import Evidence, Sighting, find_first_applies
-from tracekit.base.statements import Link, code_of
+from tracekit.base.arrays import unique
 from tracekit.checks.consistency.history import history_of
-from tracekit.checks.consistency.session_history import CAUSES
+from tracekit.checks.rules.fields import has_text
 from tracekit.checks.rules.witness import operation_at
 from tracekit.execution import Execution
+from tracekit.history.operations import Outcome
 from tracekit.results import Violation
-
-ORDERS = (*CAUSES, Link.REAL_TIME)
 
 
 def find_other_miss(violation: Violation, miss: Miss, execution: Execution) -> Miss | None:
-    """The read of the missed write, unless the calls alone show that this write came last."""
+    """The read that was stale instead, if the missed write may have come before the source."""
     write = miss.write
     source = miss.source
     # A cas names the value that it replaces.
     if not write or not source or not write.is_unique or not write.overwrites or write.f == "cas":
         return None
     witness = Witness(violation, execution)
-    if witness.precedes(source, write, ORDERS):
+    if witness.is_earlier(source, write):
         return None
-    reads = [read for read in witness.reads if read.key == write.key and read.value == write.value]
-    reads.sort(key=lambda read: witness.precedes(source, read, ORDERS))
-    return Miss(reads[-1], source, write) if reads else None
+    for read in witness.reads:
+        if (read.key, read.value) == (write.key, write.value) and witness.is_earlier(source, read):
+            return Miss(read, source, write)
+    return None
 
 
 def order_writes(
@@ -57,7 +58,8 @@ def order_writes(
     if first and second and first.server == second.server:
         if first.server in pairs:
             pairs = {first.server: pairs[first.server]}
-        pairs.setdefault(first.server, [first, second])
+        elif _has_one_writer(miss.write, execution):
+            pairs[first.server] = [first, second]
 
     for pair in pairs.values():
         if any(find_kept(*both, miss, execution) for both in zip(pair, writes, strict=True)):
@@ -66,20 +68,32 @@ def order_writes(
     return min(pairs.values(), key=lambda pair: pair[1].time or 0) if len(orders) == 1 else None
 
 
+def _has_one_writer(write: Call, execution: Execution) -> bool:
+    """Whether one server acknowledged all writes to a key.
+
+    Where several do, timestamps or votes order the writes, and not their arrival.
+    """
+    operations = execution.operations
+    key = operations.keys[0]
+    own = operation_at(execution, execution.trace.event(write.invoke))
+    is_write = has_text(operations.f, len(operations), lambda f: f == write.f)
+    chosen = is_write & (key == key[own]) & (operations.outcome == Outcome.OK)
+    _, servers = find_servers(execution, operations.invoke[chosen], operations.completion[chosen])
+    return len(unique(servers)) == 1
+
+
 def blame_other_read(violation: Violation, execution: Execution) -> Violation | None:
-    """The same violation with the other read as its culprit, if that read can have been stale."""
+    """The same violation with the other read as its culprit, if there is such a read."""
     miss = miss_of(violation, execution)
     other = miss and find_other_miss(violation, miss, execution)
     if not other or not other.write:
-        return None
-    if not Witness(violation, execution).precedes(other.write, other.read, ORDERS):
         return None
 
     name = execution.trace.event
     stale = operation_at(execution, name(other.read.completion))
     events = sorted(violation.events, key=lambda one: operation_at(execution, one.event) == stale)
     blamed = replace(violation, events=tuple(events), moment=None)  # It marks the former culprit.
-    if all(code_of(edge.reason) is not Link.REAL_TIME for edge in violation.edges):
+    if not Witness(violation, execution).uses_real_time:
         return blamed  # The summary of a cycle takes no side.
 
     history = execution.derive(history_of)
