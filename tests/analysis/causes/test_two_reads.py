@@ -53,6 +53,12 @@ def test_the_read_that_contradicts_the_heads_order_is_blamed(
     assert (miss.read.value, miss.write.value) == (older, newer)
 
 
+def test_an_excerpt_blames_the_same_read():
+    excerpt = tracekit.shrink(analyze(IN_ORDER).execution)
+    (violation,) = tracekit.analyze(excerpt.trace).violations
+    assert violation.culprit == "c3:1"
+
+
 def test_no_server_is_blamed_if_different_servers_took_the_writes():
     (violation,) = analyze(APART, server="other").violations
     assert violation.cause.code == "either-read"
@@ -72,7 +78,7 @@ def test_the_order_of_arrival_proves_nothing_if_other_servers_take_writes_too():
 @pytest.mark.parametrize("mutant", [None, "out-of-order"])
 def test_the_stated_order_is_the_primarys(mutant):
     compared = 0
-    for seed in range(6):
+    for seed in (1, 2, 3, 19, 35):  # In the last two, a backup takes both requests.
         simulation = Simulation(3, seed, mutant=mutant, clients=9, operations=150)
         run = protocols()["primary-backup"].simulate(simulation, None)
         result = tracekit.analyze(run, check="consistency.linearizable")

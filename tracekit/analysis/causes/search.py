@@ -15,7 +15,7 @@ from tracekit.analysis.causes.two_reads import blame_other_read, find_other_miss
 from tracekit.checks.consistency.tally import is_tally
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
-from tracekit.results import Cause, CheckResult, Violation
+from tracekit.results import Cause, CheckResult, Violation, WitnessEvent
 from tracekit.vocabulary.span import SPAN_ID
 lazy from tracekit.analysis.causes.lines import LineEvidence
 lazy from tracekit.analysis.causes.spans import Spans
@@ -93,7 +93,7 @@ def _add_cause(
         other = None
 
     order = order_writes(miss, evidence, execution) if other else None
-    correct = []
+    correct: list[WitnessEvent] = []
     if other and order and order[0].position > order[1].position:
         if blamed := blame_other_read(violation, execution):
             correct.append(violation.events[-1])

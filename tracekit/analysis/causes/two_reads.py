@@ -3,7 +3,7 @@
     c1   |-- writes 9 --|      reads 9
     c4       |-- writes 10 --|           reads 10
 
-Either read is right by itself, so a check blames the later one. But if the server that took both
+Either read is right by itself, so a check blames the later one. But if the server that orders the
 writes had 9 first, the read of 9 was the stale one.
 """
 
@@ -46,26 +46,41 @@ def order_writes(
     """One server's records of a miss's source and write, if they show which came last."""
     assert miss.source and miss.write, "the reads disagree about two writes"
     writes = (miss.source, miss.write)
-    pairs = {}
+    pairs: dict[str, list[Sighting]] = {}
     for records in evidence:
         sources, missed = (find_first_applies(records, write) for write in writes)
         for server in sorted(sources.keys() & missed.keys()):
             if sources[server].log == missed[server].log:
                 pairs[server] = [sources[server], missed[server]]
 
-    # A server that took both requests orders the writes. Others may get them out of order.
+    # A server from which both writes spread orders them. The others may get them out of order.
+    for server, pair in pairs.items():
+        if all(other is pair or _precedes(pair, other, execution) for other in pairs.values()):
+            pairs = {server: pair}
+            break
+
     first, second = map(Events(execution).request, writes)
-    if first and second and first.server == second.server:
-        if first.server in pairs:
-            pairs = {first.server: pairs[first.server]}
-        elif _has_one_writer(miss.write, execution):
-            pairs[first.server] = [first, second]
+    if (
+        first
+        and second
+        and first.server == second.server
+        and _has_one_writer(miss.write, execution)
+    ):
+        pairs.setdefault(first.server, [first, second])
 
     for pair in pairs.values():
         if any(find_kept(*both, miss, execution) for both in zip(pair, writes, strict=True)):
             return None  # A merge picks the winner, whichever arrives last.
     orders = {one.position < other.position for one, other in pairs.values()}
     return min(pairs.values(), key=lambda pair: pair[1].time or 0) if len(orders) == 1 else None
+
+
+def _precedes(pair: list[Sighting], other: list[Sighting], execution: Execution) -> bool:
+    """Whether one server's record of each write happens before another server's."""
+    rows = [one.row for one in (*pair, *other)]
+    if None in rows:
+        return False
+    return bool(execution.happens_before.surely_precedes(rows[:2], rows[2:]).all())
 
 
 def _has_one_writer(write: Call, execution: Execution) -> bool:
