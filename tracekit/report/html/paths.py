@@ -11,6 +11,7 @@ from tracekit.report.html.article import Article
 from tracekit.trace.schema import Kind
 lazy from tracekit.analysis.causes import FAMILIES
 lazy from tracekit.analysis.causes.calls import miss_of
+lazy from tracekit.analysis.causes.common import EITHER_READ
 lazy from tracekit.explain.paths.picture import draw_path
 lazy from tracekit.explain.paths.steps import Paths
 
@@ -44,7 +45,8 @@ def draw_paths(
         found = (trace.find(step.event) for step in article.violation.events)
         rows += [row for row in found if row is not None]
         miss = miss_of(article.violation, execution)
-        if miss and miss.write:
+        cause = article.violation.cause
+        if miss and miss.write and not (cause and cause.code == EITHER_READ):
             missed.setdefault(int(paths.call_at[miss.read.invoke]), miss.write.invoke)
             rows.append(miss.write.invoke)
 

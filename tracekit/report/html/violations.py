@@ -63,7 +63,8 @@ def _find_more(check: CheckResult, execution: Execution) -> list[Violation]:
         same = [
             at
             for at, one in enumerate(more)
-            if one.events == known.events or (is_unminimized and one.culprit == known.culprit)
+            if set(one.events) == set(known.events)
+            or (is_unminimized and one.culprit == known.culprit)
         ]
         if not same:
             return []
