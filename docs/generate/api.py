@@ -51,13 +51,13 @@ MEMBERS = {
     "HappensBefore": "precedes concurrent is_unknown past future path frontiers lamport edges to_networkx",
     "Protocol": "name summary reference claims mutants faults simulate",
     "Recorder": (
-        "path process run time_ns restarts event crash restart send receive inject extract invoke "
+        "path process run time_ns restarts cause event crash restart send receive inject extract invoke "
         "ok fail info raft_state close"
     ),
     "Recording": "settings inherited require wrap operation process trace check",
     "Result": (
         "verdict exit_code violations proposal to_json raise_for_violation to_pandas events witness state "
-        "snapshot linearization plot to_networkx charts write_html"
+        "snapshot linearization critical_path plot to_networkx charts write_html"
     ),
     "Run": "",
     "Trace": "processes run get named event source row select to_pandas to_parquet",

@@ -135,7 +135,7 @@ Exit codes:
     metavar="EVENT",
     help=(
         "List the steps and messages that led to a call's response, with the time that each took. "
-        "Name one of the call's events as for --around, or say `slowest`."
+        "Name one of the call's events as for --around, or say `slowest` for the slowest that succeeded."
     ),
 )
 @click.option(
@@ -311,12 +311,10 @@ def _around(execution: Execution, event: str) -> str:
 
 def _draw_path(execution: Execution, event: str) -> Mapping[str, Any]:
     """Returns the waterfall of a call, or of a request if the run has only spans."""
-    if event != SLOWEST:
-        row_of(execution, event, "--path")
     if len(execution.operations) or not spans_recorded(execution):
         return draw_path(execution, execution.derive(Paths).find_call(event))
     requests = execution.derive(Requests)
-    root = requests.find_slowest() if event == SLOWEST else requests.find_root(event)
+    root = requests.find_slowest() if event.lower() == SLOWEST else requests.find_root(event)
     return waterfall(requests, root).moment or {}
 
 

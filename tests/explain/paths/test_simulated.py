@@ -93,22 +93,21 @@ def test_every_path_is_the_simulators_chain_of_causes(monkeypatch, seed, protoco
         assert [step.took_ns for step in steps] == np.diff(time[rows]).tolist()
         assert not any(step.is_inferred or step.shared_with for step in steps)
 
-        # The chain may break once, and only if the simulator's own does not lead to the invoke.
+        # The chain may break, but only if the simulator's own does not lead to the invoke.
         breaks = [
             k
             for k, (start, end) in enumerate(pairwise(rows), 1)
             if step_of[start] not in ancestors(step_of[end])
         ]
         is_caused_by_invoke = step_of[invoke] in ancestors(step_of[completion])
-        assert len(breaks) <= 1
-        assert is_caused_by_invoke or breaks
+        assert bool(breaks) != is_caused_by_invoke
         for first, last in pairwise([0, *breaks, len(rows)]):
             assert_follows_causes(rows[first:last], step_of, trace)
 
+        callers = {step_of[row] for row in rows if trace.process[row] == trace.process[invoke]}
         for step in steps:
-            is_at_caller = trace.process[step.end] == trace.process[invoke]
-            if step.call == invoke and step.kind is StepKind.MESSAGE and not is_at_caller:
-                assert step_of[invoke] in ancestors(step_of[step.end])
+            if step.call == invoke and step.kind is StepKind.MESSAGE:
+                assert not callers.isdisjoint(ancestors(step_of[step.end]))
 
 
 @pytest.mark.sweep(quick=3, slow=28)

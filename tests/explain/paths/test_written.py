@@ -47,7 +47,7 @@ def write_logs(folder, events=TWO_WRITES, *, causes=True, offsets=None, timed=Tr
             row["time_ns"] = (1_800_000_000_000 + ms + (offsets or {}).get(process, 0)) * MS
         if causes:
             row["recorder.cause"] = cause
-        if kind in ("invoke", "ok"):
+        if kind in ("invoke", "ok", "info"):
             row |= {"f": "write", "key": "x", "value": 1}
         with (folder / f"{process if split else 'run'}.jsonl").open("a") as log:
             print(json.dumps(row), file=log)
@@ -100,6 +100,33 @@ def test_a_small_skew_lets_one_direction_be_timed(tmp_path):
     assert '90 ms, went to "n1 → n2".' in output
     assert "may be off by the clocks' skew, 1 ms" in output
     assert "estimated" in show(logs, "--path", "c1:0", "--skew", "200ms")
+
+
+def test_a_skew_that_a_message_refutes_is_not_used(tmp_path):
+    logs = write_logs(tmp_path, offsets={"n2": 3_000}, split=True)
+    output = show(logs, "--path", "c1:0", "--skew", "1ms")
+    assert '93 ms, went to "n1 → n2" and "n2 → n1"' in output
+    assert "its messages refute it" in output
+
+
+def test_a_timeout_names_the_message_without_a_reply(tmp_path):
+    events = [*TWO_WRITES[:2], ("c1", "info", 50, None, 0), *TWO_WRITES[2:16], *TWO_WRITES[18:]]
+    assert "c1 got no reply to c1:1" in show(write_logs(tmp_path, events), "--path", "c1:0")
+
+
+def test_work_that_lost_its_cause_is_pointed_out(tmp_path):
+    causes = {"a2": None, "a4": 0}
+    events = [
+        (*one[:4], causes.get(one[3], one[4])) if one[1] == "send" else one for one in TWO_WRITES
+    ]
+    output = show(write_logs(tmp_path, events), "--path", "c1:0")
+    assert "n1 sent 1 message for no known call, starting with n1:2" in output
+
+
+@pytest.mark.parametrize("call", [None, 3.5, -1, 10**9, "", "fastest"])
+def test_a_wrong_call_is_refused_with_an_example(tmp_path, call):
+    with pytest.raises(TracekitError, match="slowest, or a call's invoke"):
+        tracekit.analyze(write_logs(tmp_path)).critical_path(call)
 
 
 def test_times_never_decrease_and_add_up_whatever_the_clocks_read():

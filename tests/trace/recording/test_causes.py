@@ -19,7 +19,7 @@ def recorders(tmp_path):
 
 
 def path_of(folder, call):
-    return tracekit.analyze(sorted(folder.iterdir())).critical_path(call)
+    return tracekit.analyze(folder).critical_path(call)
 
 
 def messages_of(folder, call):
@@ -106,6 +106,36 @@ def test_a_server_that_is_called_back_answers_both_requests(recorders, tmp_path)
     c1.ok(op)
     hops = ["n1 → n2 forward", "n2 → n1 copy", "n1 → n2 ack", "n2 → n1 done"]
     assert messages_of(tmp_path, "c1:0")[1:-1] == hops
+
+
+def test_a_reply_after_the_quorum_does_not_count_once_an_event_marks_that(recorders, tmp_path):
+    c1, _, n1, n2, n3 = recorders
+    op = c1.invoke("write", "x", 1)
+    n1.receive(c1.send("put", to="n1"))
+    replies = [serve(one, n1.send("copy", to=one.process), "n1") for one in (n2, n3)]
+    Context().run(n1.receive, replies[0])
+    n1.event("quorum")
+    Context().run(n1.receive, replies[1])
+    c1.receive(n1.send("done", to="c1"))
+    c1.ok(op)
+    assert messages_of(tmp_path, "c1:0")[1:3] == ["n1 → n2 copy", "n2 → n1 ack"]
+
+
+def test_what_a_client_does_after_another_has_released_it_is_its_own(recorders, tmp_path):
+    c1, c2, locks, store, _ = recorders
+    waiter = c1.invoke("write", "x", 1)
+    locks.receive(c1.send("acquire", to="n1"))
+    holder = c2.invoke("write", "x", 2)
+    locks.receive(c2.send("release", to="n1"), "release")
+    c2.ok(holder)
+    c1.receive(locks.send("grant", to="c1"))
+    c1.receive(serve(store, c1.send("put", to="n2"), "c1"))
+    c1.ok(waiter)
+
+    path = path_of(tmp_path, "n2:0")
+    assert path["since"].iloc[0] == "c1:0"
+    assert path.loc["n1:1", "text"] == "n1 waits for release from c2"
+    assert path.loc[["n1:2", "n2:0"], "call"].tolist() == ["c2:0", "c1:0"]
 
 
 def test_two_open_calls_of_one_thread_keep_their_own_responses(recorders, tmp_path):

@@ -8,6 +8,7 @@ from tracekit.base.arrays import (
     Bool,
     Int64,
     combine_codes,
+    concat,
     factorize,
     mask_of,
     order_by,
@@ -69,16 +70,53 @@ class Causes:
         return rows[is_earlier], causes[is_earlier]
 
     @cached_property
+    def _open_calls(self) -> Int64:
+        """Shape (n,): how many calls each event's process has open."""
+        trace = self._trace
+        program = self._execution.program_order
+        begins = trace.is_kind(Kind.INVOKE).astype(np.int64)
+        changes = (begins - trace.is_kind(Kind.OK, Kind.FAIL, Kind.INFO))[program.rows]
+        totals = concat(0, np.cumsum(changes))
+        start = program.starts[trace.process]
+        open_calls: Int64 = totals[start + program.index + 1] - totals[start]
+        return open_calls
+
+    @cached_property
+    def is_client(self) -> Bool:
+        """Shape (processes,): who makes one call at a time, and sends only during its calls."""
+        trace = self._trace
+        is_other_work = trace.is_kind(Kind.SEND) & (self._open_calls != 1)
+        return ~mask_of(trace.process[is_other_work], len(trace.processes))
+
+    @cached_property
+    def _owner(self) -> Int64:
+        """Like `parent`, except that whatever reaches a client belongs to its open call.
+
+        One client's release may cause another's grant. What that one does next is still its own.
+        """
+        trace = self._trace
+        program = self._execution.program_order
+        _, invokes, latest = program.last_of(trace.process, trace.is_kind(Kind.INVOKE))
+        is_in_call = self.is_client[trace.process] & (self._open_calls == 1)
+        receives = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & is_in_call)
+        call = invokes[latest[receives]]
+        is_foreign = roots(self.parent)[0][receives] != call
+        owner = self.parent.copy()
+        owner[receives[is_foreign]] = call[is_foreign]
+        return owner
+
+    @cached_property
     def root(self) -> Int64:
-        """Shape (n,): the event at which each event's chain of causes begins."""
-        return roots(self.parent)[0]
+        """Shape (n,): the invoke that each event works for, or else where its causes begin."""
+        return roots(self._owner)[0]
 
     @cached_property
     def trigger(self) -> Int64:
         """Like `root`, but a chain also begins at a timer: a heartbeat works for no one call."""
         if self._timers is None:
             return self.root
-        return roots(np.where(self._timers.filled, NONE, self.parent))[0]
+        is_background = self._timers.filled & ~self.is_client[self._trace.process]
+        return roots(np.where(is_background, NONE, self._owner))[0]
 
     def list_effects(self, invoke: int) -> Int64:
         """Returns the rows of the invoke and of everything that it has caused."""
@@ -87,7 +125,7 @@ class Causes:
         return rows[first:last]
 
     def find_last_reply(self, cause: int, row: int) -> int:
-        """Returns the last receive between an event and its cause that came of the same request.
+        """Returns the last receive between an event and its cause that the cause has led to.
 
         If there is none, it returns the cause.
         """
@@ -102,18 +140,23 @@ class Causes:
         start = max(first + 1, order.starts[self._trace.process[row]])
         receives = order.receives[start : last + 1]
         receives = receives[self.root[receives] == self.root[cause]]
-        request = self.list_local_causes(cause)[-1]
-        replies = (one for one in receives[::-1].tolist() if request in self.list_local_causes(one))
+        replies = (one for one in receives[::-1].tolist() if self._has_led_to(cause, one))
         return next(replies, cause)
 
-    def list_local_causes(self, row: int) -> list[int]:
-        """Returns an event and its direct and indirect causes in its own process, latest first."""
-        process = self._trace.process
-        local = [row]
-        while (row := int(self.parent[row])) != NONE:
-            if process[row] == process[local[0]]:
-                local.append(row)
-        return local
+    def is_answered(self, send: int, until: int | None = None) -> bool:
+        """Whether a send has led to a receive in its own process, by the event `until`."""
+        order = self._execution.happens_before
+        process = self._trace.process[send]
+        start = max(order.last_receive[send] + 1, order.starts[process])
+        end = order.starts[process + 1] if until is None else order.last_receive[until] + 1
+        receives = order.receives[start:end]
+        replies = receives[self.root[receives] == self.root[send]][:MAX_REPLIES].tolist()
+        return any(self._has_led_to(send, reply) for reply in replies)
+
+    def _has_led_to(self, cause: int, row: int) -> bool:
+        while row not in (cause, NONE):
+            row = int(self._owner[row])
+        return row == cause
 
     @cached_property
     def _by_root(self) -> tuple[Int64, Int64]:
@@ -147,12 +190,7 @@ class Causes:
         is_to_another = peers is not None and peers.at(earlier) != peers.at(row)
         if is_to_another or self.parent[earlier] != self.parent[row]:
             return False
-        order = self._execution.happens_before
-        process = trace.process[row]
-        start = max(order.last_receive[earlier] + 1, order.starts[process])
-        receives = order.receives[start : order.starts[process + 1]]
-        replies = receives[self.root[receives] == invoke][:MAX_REPLIES].tolist()
-        return not any(earlier in self.list_local_causes(reply) for reply in replies)
+        return not self.is_answered(earlier)
 
     @cached_property
     def _earlier_attempt(self) -> Int64:

@@ -14,7 +14,7 @@ chain is the call's own events up to that wait, and the other work after it.
 
 A handler may start a task for each replica, and wait for those. Its response then names the request
 as its cause, since other tasks received the replies. As with spans, it is taken to have waited for
-the last reply to that request.
+the last reply that its cause has led to.
 
 If a process records no causes, the messages that can have led to an event are those that it had
 received, and that were sent after the invoke. The walk goes on only if one of them stands out.
@@ -114,8 +114,8 @@ class Chains:
         last = int(np.flatnonzero(is_candidate)[-1])
         if self._peers[row] in senders[last + 1 :]:
             return NONE  # It may be the reply to a later message, which knows nothing of the call.
-        is_only = is_candidate.sum() == 1 and self._is_client[caller]
-        is_callers = caller in (process[row], senders[last]) and self._is_client[caller]
+        is_only = is_candidate.sum() == 1 and self._causes.is_client[caller]
+        is_callers = caller in (process[row], senders[last]) and self._causes.is_client[caller]
         if is_only or is_callers or self._is_alone[call]:
             return int(receives[last])
         return NONE
@@ -137,7 +137,7 @@ class Chains:
         caller = self._calls.process[call]
         invoke = int(self._calls.invoke[call])
         own = self._causes.list_effects(invoke)
-        if self._is_client[caller] and not self._causes.is_logged[caller]:
+        if self._causes.is_client[caller] and not self._causes.is_logged[caller]:
             receives, senders, is_after = self._list_receives(invoke, row)
             own = np.concatenate([own, receives[is_after & (senders == caller)]])
 
@@ -153,19 +153,6 @@ class Chains:
         peers = np.full(len(self._trace), NONE)
         peers[edges.sources] = self._trace.process[edges.targets]
         return peers
-
-    @cached_property
-    def _is_client(self) -> Bool:
-        """Shape (processes,): who makes one call at a time, and sends only during its calls."""
-        trace = self._trace
-        rows = self._order.program.rows
-        begins = trace.is_kind(Kind.INVOKE).astype(np.int64)
-        changes = (begins - trace.is_kind(Kind.OK, Kind.FAIL, Kind.INFO))[rows]
-        totals = np.cumsum(changes)
-        before_process = (totals - changes)[self._order.program.starts[trace.process[rows]]]
-        open_calls = totals - before_process
-        is_other_work = (trace.kind[rows] == Kind.SEND) & (open_calls != 1)
-        return ~mask_of(trace.process[rows[is_other_work]], len(trace.processes))
 
     @cached_property
     def _is_alone(self) -> Bool:

@@ -12,7 +12,7 @@ from tracekit.base.words import count, listed, listed_few, rough_duration
 from tracekit.execution import Execution
 from tracekit.explain.paths.causes import NONE, Causes
 from tracekit.explain.paths.steps import Paths, Step, StepKind
-from tracekit.trace.schema import CAUSE, Kind
+from tracekit.trace.schema import CAUSE, TIMER, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import describe
 
@@ -21,7 +21,7 @@ MAX_BARS = 40
 
 CALL_FIELDS = ("f", "key", "value", "txn")
 PLACES = {
-    StepKind.MESSAGE: "in the network",
+    StepKind.MESSAGE: "in messages",
     StepKind.PROCESS: "in processes",
     StepKind.TIMER: "waiting for timers",
     StepKind.WAIT: "waiting for other work",
@@ -54,7 +54,7 @@ def draw_path(execution: Execution, call: int) -> dict[str, Any]:
             "took": times[k],
             "own": times[k],
             "failed": False,
-            "working": [[ends[k] - times[k], ends[k]]],
+            "working": [[ends[k] - times[k], ends[k]]] if steps[k].call == invoke else [],
         }
         for k in shown
     ]
@@ -62,7 +62,11 @@ def draw_path(execution: Execution, call: int) -> dict[str, Any]:
     outcome = Kind(trace.kind[completion]).label
     call_text = describe(_read_call(trace, invoke) | _read_call(trace, completion), outcome)
     title = f"{trace.event(invoke)}  {call_text}"
-    sentences = [*_locate_time(steps), *_list_doubts(execution, steps)]
+    sentences = [
+        *_locate_time(steps),
+        *_look_into_longest(execution, steps),
+        *_list_doubts(execution, steps),
+    ]
     return {
         "picture": "waterfall",
         "title": title if steps[0].took_ns is None else f"{title}: {rough_duration(ends[-1])}",
@@ -108,6 +112,37 @@ def _locate_time(steps: Sequence[Step]) -> list[str]:
     return [sentence, f"The call spent {listed(shares)}."]
 
 
+def _look_into_longest(execution: Execution, steps: Sequence[Step]) -> list[str]:
+    """If most time seems to be spent within a process, says what it may have been waiting for."""
+    step = max(steps, key=lambda one: one.took_ns or 0)
+    if step.call == NONE:  # The call's own trail ended earlier.
+        step = next((one for one in steps if one.kind is StepKind.WAIT), step)
+    if not step.took_ns or step.kind in (StepKind.MESSAGE, StepKind.TIMER, StepKind.UNKNOWN):
+        return []
+    trace = execution.trace
+    causes = execution.derive(Causes)
+    program = execution.program_order
+    code = trace.process[step.end]
+    process = trace.processes[code]
+    during = program.of_process(code)[program.index[step.start] : program.index[step.end] + 1]
+    sends = during[trace.kind[during] == Kind.SEND]
+
+    sentences = []
+    own = sends[(causes.root[sends] == steps[0].start) & (sends != step.end)][:MAX_BARS].tolist()
+    if unanswered := [send for send in own if not causes.is_answered(send, step.end)]:
+        send = unanswered[0]
+        sentences.append(
+            f"In that time, {process} got no reply to {trace.event(send)} ({execution.text(send)})."
+        )
+    strays = sends[trace.kind[causes.root[sends]] != Kind.INVOKE]
+    if len(strays) and causes.is_logged[code] and TIMER not in trace:
+        sentences.append(
+            f"Meanwhile {process} sent {count(len(strays), 'message')} for no known call, starting "
+            f"with {trace.event(strays[0])}. If a queue or a thread did this call's work, hand it the cause."
+        )
+    return sentences
+
+
 def _list_doubts(execution: Execution, steps: Sequence[Step]) -> list[str]:
     """Says what the path does not know."""
     trace = execution.trace
@@ -126,7 +161,9 @@ def _list_doubts(execution: Execution, steps: Sequence[Step]) -> list[str]:
         doubts.append(
             f"The path is inferred, because {CAUSE} is missing at {name_processes(inferred)}."
         )
-    if unknown := [step.end for step in steps if step.kind is StepKind.UNKNOWN]:
+    if unknown := [
+        step.end for step in steps if step.kind is StepKind.UNKNOWN and step.is_inferred
+    ]:
         doubts.append(
             f"It stops in {name_processes(unknown)}, where the next message may be another call's."
         )
@@ -135,10 +172,13 @@ def _list_doubts(execution: Execution, steps: Sequence[Step]) -> list[str]:
     if steps[0].took_ns is None:
         doubts.append("The call has no times.")
     elif any(step.shared_with for step in steps):
-        doubts.append(
-            "Only round trips are measured between different clocks, so their time is split "
-            "evenly. If the clocks agree, say how well with --skew."
-        )
+        doubts.append("Between different clocks only round trips are measured, and split evenly.")
+        if bound_ns is None:
+            doubts.append("If the clocks agree, say how well with --skew.")
+        else:
+            doubts.append(
+                "The declared skew is too large for this call, or its messages refute it."
+            )
     elif bound_ns and len(steps) > 1:
         doubts.append(
             f"A message's time may be off by the clocks' skew, {rough_duration(bound_ns)}."

@@ -28,7 +28,7 @@ class StepKind(StrEnum):
     WAIT = "wait"
     """The call waited for work that it had not caused."""
     UNKNOWN = "unknown"
-    """The process does not record which of several messages it waited for."""
+    """The process does not record which message it waited for, or that message's send is missing."""
 
 
 @immutable
@@ -88,13 +88,15 @@ class Paths:
         """
         if not len(self.complete):
             raise _no_path("the run has no call with both an invoke and a response")
-        if name == SLOWEST:
+        if str(name).lower() == SLOWEST:
             ranked = self.rank_by_latency()
             if not len(ranked):
                 raise _no_path("the calls have no times, so none is the slowest", self._example)
             return int(ranked[0])
 
-        row = self._trace.row(name)
+        row = self._trace.find(name) if isinstance(name, str) else name
+        if not isinstance(row, int | np.integer) or not 0 <= row < len(self._trace):
+            raise _no_path(f"the trace has no event {name!r}", self._example)
         call = int(self.call_at[row])
         if call == NONE:
             call = int(self.call_at[self._causes.trigger[row]])
@@ -108,7 +110,7 @@ class Paths:
     @property
     def _example(self) -> str:
         invoke = self._calls.invoke[self.complete[0]]
-        return f"a call's invoke or response, such as {self._trace.event(invoke)}"
+        return f"{SLOWEST}, or a call's invoke or response, such as {self._trace.event(invoke)}"
 
     def list_steps(self, call: int) -> list[Step]:
         """Returns the path of a complete call. Its times add up to the call's latency."""
@@ -135,9 +137,7 @@ class Paths:
         if time is None or not (time.filled[rows[0]] and time.filled[rows[-1]]):
             return None
         readings = time.array[rows].astype(np.int64).tolist()
-        is_one_clock = self.clocks.are_close(readings[-1] - readings[0])
-        names = [self.clocks.names[code] for code in self._trace.process[rows]]
-        clocks = [None] * len(rows) if is_one_clock else names
+        clocks = self.clocks.name(self._trace.process[rows].tolist(), readings)
         for position in np.flatnonzero(~time.filled[rows]).tolist():
             clocks[position] = ("no time", position)
         return Timing(readings, clocks)
@@ -151,7 +151,8 @@ class Paths:
             return StepKind.TIMER
         if end not in chain.waits:
             return StepKind.PROCESS
-        return StepKind.UNKNOWN if end in chain.inferred else StepKind.WAIT
+        lacks_send = self._trace.kind[end] == Kind.RECEIVE and self._causes.parent[end] == NONE
+        return StepKind.UNKNOWN if end in chain.inferred or lacks_send else StepKind.WAIT
 
     def _find_owner(self, call: int, chain: Chain, position: int) -> int:
         """Returns the invoke of the call that the step up to an event works for."""
@@ -179,12 +180,12 @@ class Paths:
             case StepKind.TIMER:
                 timer = self._read(TIMER, end)
                 return f"{process} waits for {'a' if timer.isdigit() else f'its {timer}'} timer"
-            case StepKind.UNKNOWN:
-                return f"in {process}, or waiting for others"
-            case StepKind.WAIT if trace.kind[end] == Kind.RECEIVE:
+            case StepKind.WAIT | StepKind.UNKNOWN if trace.kind[end] == Kind.RECEIVE:
                 message = self._name(end) or "a message"
                 sender = self._read("peer", end)
                 return f"{process} waits for {message} from {sender or 'an unknown sender'}"
+            case StepKind.UNKNOWN:
+                return f"in {process}, or waiting for others"
             case StepKind.WAIT:
                 return f"{process} waits for other work"
         name = trace.kind[end] == Kind.INTERNAL and self._name(end)

@@ -30,7 +30,6 @@ class Clocks:
     Attributes
     ----------
     time: the column that measures durations, if there is one.
-    names: for each process, a value that is equal for those that share a clock.
     bound_ns: how far different clocks may be apart; None if nothing says so.
     """
 
@@ -38,7 +37,7 @@ class Clocks:
         trace = execution.trace
         column = physical_clock(trace)
         self.time = trace.get(column)
-        self.names: list[Hashable] = [""] * len(trace.processes)
+        self._names: list[Hashable] = [""] * len(trace.processes)
         self.bound_ns: int | None = 0
         if column != "time_ns":
             return
@@ -54,11 +53,24 @@ class Clocks:
             source = trace.run.sources.get(process, "")
             is_trusted = is_unbounded and clocks.basis is not Basis.REFUTED
             is_machine = source.startswith(MACHINE) and process not in trace.run.clocks
-            self.names[code] = source if is_trusted or is_machine else int(clocks.skew.domain[code])
+            self._names[code] = (
+                source if is_trusted or is_machine else int(clocks.skew.domain[code])
+            )
 
-    def are_close(self, latency_ns: int) -> bool:
-        """Whether all clocks agree well enough to time the steps of a call."""
-        return self.bound_ns is not None and self.bound_ns <= MAX_SKEW_SHARE * latency_ns
+    def name(self, processes: Sequence[int], readings: Sequence[int]) -> list[Hashable]:
+        """Returns the clock of each event of a chain. Equal values mean that times can be compared."""
+        is_close = self.bound_ns is not None and (
+            self.bound_ns <= MAX_SKEW_SHARE * (readings[-1] - readings[0])
+        )
+        clocks = ["" if is_close else self._names[process] for process in processes]
+
+        # A message that arrives before it was sent refutes whatever was declared or assumed.
+        links = zip(pairwise(processes), pairwise(clocks), pairwise(readings), strict=True)
+        for (sender, receiver), (sent_by, received_by), (sent, received) in links:
+            is_compared = sender != receiver and sent_by == received_by
+            if is_compared and sent - received > (self.bound_ns or 0):
+                return list(processes)
+        return clocks
 
 
 class Timing:

@@ -464,10 +464,11 @@ export class Viewport {
     for (const lane of lanes) pen.fillRect(s.left, lane.middle - 0.5, s.right - s.left, 1);
     reserveSteps(s);
     if (this.cut) reserveCut(s, this.cut, this.crossing);
-    const writeOwnClocks = this.clock && placeClocks(s, this.clock, true);
+    const clock = this.trails.length ? null : this.clock; // its labels would cover the path
+    const writeOwnClocks = clock && placeClocks(s, clock, true);
     const ownOperations = placeOperations(s, true);
     const writeSteps = placeSteps(s, ownOperations.labelled);
-    const writeClocks = this.clock && placeClocks(s, this.clock, false);
+    const writeClocks = clock && placeClocks(s, clock, false);
     const writePhases = this.run.phases && drawPhases(s, this.run.phases);
     const writeHoldings = drawHoldings(s, this.run.holdings);
     const writeFaults = drawFaults(s, this.run.faults.spans);
