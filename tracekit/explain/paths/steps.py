@@ -63,7 +63,9 @@ class Paths:
         self.clocks = Clocks(execution)
 
         calls = self._calls
-        self.complete = np.flatnonzero((calls.invoke >= 0) & (calls.completion >= 0))
+        index = execution.program_order.index
+        has_ends = (calls.invoke >= 0) & (calls.completion >= 0)
+        self.complete = np.flatnonzero(has_ends & (index[calls.invoke] < index[calls.completion]))
         self.call_at = np.full(len(self._trace) + 1, NONE)
         for ends in (calls.invoke, calls.completion):
             self.call_at[ends[ends >= 0]] = np.flatnonzero(ends >= 0)
