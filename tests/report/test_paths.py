@@ -7,6 +7,7 @@ from tests.record.support import ROOT
 from tests.record.support import tracekit as run
 from tests.report.browser import Tab
 from tests.support.platforms import needs_unix
+from tracekit.report.html import paths
 
 CLUSTER = ROOT / "docs/examples/hops/cluster.py"
 
@@ -45,9 +46,8 @@ def test_a_stale_read_has_its_path_beside_that_of_the_missed_write(tab: Tab, sta
 
 def test_selecting_a_call_marks_its_path_and_the_url_keeps_it(tab: Tab, stale):
     result, page = stale
-    events = result.events()
-    call = events.index[events["kind"] == "ok"][3]
-    path = result.critical_path(call)
+    path = result.critical_path("slowest")
+    call = path.index[-1]
     tab.open(page, f"run?e={call}")
     tab.drawn("run")
     tab.says(".stage .legend", "path of the call")
@@ -61,6 +61,17 @@ def test_selecting_a_call_marks_its_path_and_the_url_keeps_it(tab: Tab, stale):
     tab.drawn("run")
     assert_shows(list_bars(tab, ":first-child"), path)
     assert not tab.console
+
+
+def test_a_fast_call_is_marked_and_says_how_to_time_it(tab: Tab, stale, tmp_path, monkeypatch):
+    result, _ = stale
+    monkeypatch.setattr(paths, "MAX_PICTURES", 1)
+    result.write_html(tmp_path / "page.html")
+    events = result.events()
+    call = events.index[events["kind"] == "ok"][5]
+    tab.open(tmp_path / "page.html", f"run?e={call}&tab=path")
+    tab.says(".stage .legend", "path of the call")
+    tab.says(".paths code", f"--path {result.critical_path(call)['since'].iloc[0]}")
 
 
 @needs_unix

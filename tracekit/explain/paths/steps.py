@@ -59,7 +59,7 @@ class Paths:
         self._trace = execution.trace
         self._calls = execution.operations
         self._causes = execution.derive(Causes)
-        self._chains = Chains(execution)
+        self.chains = Chains(execution)
         self.clocks = Clocks(execution)
 
         calls = self._calls
@@ -116,7 +116,7 @@ class Paths:
 
     def list_steps(self, call: int) -> list[Step]:
         """Returns the path of a complete call. Its times add up to the call's latency."""
-        chain = self._chains.find(call)
+        chain = self.chains.find(call)
         timing = self._time(chain.rows)
         steps = []
         for position, (start, end) in enumerate(pairwise(chain.rows)):

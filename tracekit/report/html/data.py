@@ -6,7 +6,6 @@ It has articles for the reader, and events and findings for the diagram.
 import json
 import os
 import re
-import sys
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -473,7 +472,7 @@ class Report:
     @cached_property
     def _paths(self) -> list[str]:
         paths = draw_paths(self.execution, self.articles, self.selected)
-        return [json.dumps(plain(one, sys.maxsize), separators=(",", ":")) for one in paths]
+        return [json.dumps(one, separators=(",", ":")) for one in paths]
 
     def data(self, size: int = SIZE, asked: Sequence[str] = ()) -> dict[str, Any]:
         """Everything that the diagram needs (``page.schema.json``), in about `size` characters.

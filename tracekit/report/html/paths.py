@@ -3,11 +3,13 @@
 They come from the code behind ``show --path``, so the page and the terminal cannot disagree.
 """
 
+import sys
 from collections.abc import Sequence
 from typing import Any
 
 from tracekit.execution import Execution
 from tracekit.report.html.article import Article
+from tracekit.report.html.packing import plain
 from tracekit.trace.schema import Kind
 lazy from tracekit.analysis.causes import FAMILIES
 lazy from tracekit.analysis.causes.calls import miss_of
@@ -16,7 +18,9 @@ lazy from tracekit.explain.paths.picture import draw_path
 lazy from tracekit.explain.paths.steps import Paths
 
 MAX_CALLS = 1_000
-"""How many paths a page has. Each takes about a third of a millisecond."""
+"""How many paths a page can mark in the lanes."""
+MAX_PICTURES = 100
+"""How many of the slowest calls, and of the findings' calls, get a waterfall too. That costs more."""
 MAX_EVENTS = 200_000
 """The page of a larger run has only the paths that were asked for."""
 
@@ -53,9 +57,13 @@ def draw_paths(
     slowest = paths.rank_by_latency().tolist() or paths.complete.tolist()
     complete = set(paths.complete.tolist())
     named = [call for call in paths.call_at[rows].tolist() if call in complete]
+    drawn = dict.fromkeys([*slowest[:1], *named[:MAX_PICTURES], *slowest[:MAX_PICTURES]])
     pictures = []
-    for call in list(dict.fromkeys([*slowest[:1], *named, *slowest]))[:MAX_CALLS]:
-        picture = draw_path(execution, call)
+    for call in list(drawn | dict.fromkeys([*named, *slowest]))[:MAX_CALLS]:
+        if call in drawn:
+            picture = plain(draw_path(execution, call), sys.maxsize)
+        else:
+            picture = {"events": list(map(trace.event, paths.chains.find(call).rows))}
         if call in missed:
             picture["missed"] = trace.event(missed[call])
         pictures.append(picture)

@@ -6,7 +6,7 @@ import { INFO, INVOKE } from "./events.js";
 import { draw } from "./families/waterfall.js";
 import { unpackedText } from "./packing.js";
 
-/** @typedef {import("./families/waterfall.js").Moment & {events: string[], sentences: string[], missed?: string}} Path */
+/** @typedef {import("./families/waterfall.js").Moment & {events: string[], sentences: string[], missed?: string}} Path a fast call may have only `events` */
 
 const GAP = 16;
 const MIN_WIDTH = 420;
@@ -37,9 +37,9 @@ export function listPaths({ paths }, call) {
 /** @param {any} run @param {string} call @param {number} room the width @param {(name: string) => void} choose */
 export function drawPaths(run, call, room, choose) {
   const paths = listPaths(run, call);
-  if (!paths.length) {
+  if (!paths.length || !paths.every((path) => path.spans)) {
     const command = el("code", {}, run.command("--path", run.events.find(call)));
-    return [el("p", {}, "This report has only the paths of the slowest calls that got a response. To see this one, run ", command, ".")];
+    return [el("p", {}, "This report times only the steps of the slowest calls, and of those in findings. For this call, run ", command, ".")];
   }
   const width = paths.length > 1 && room >= 2 * MIN_WIDTH ? (room - GAP) / 2 : room;
   const data = { width, theme: run.theme, choose, stepsAt: () => [] };
@@ -52,5 +52,5 @@ export function drawPaths(run, call, room, choose) {
 /** Says where a selected call's time went, with a link to its path. @param {any} run @param {string} call @param {() => void} open */
 export function summarizePath({ paths }, call, open) {
   if (!call || !paths.size) return [];
-  return [el("p", { class: "to-path" }, traced(paths.get(call)?.sentences[0] ?? ""), " ", button("Show its path", open, { class: "link" }))];
+  return [el("p", { class: "to-path" }, traced(paths.get(call)?.sentences?.[0] ?? ""), " ", button("Show its path", open, { class: "link" }))];
 }
