@@ -119,8 +119,9 @@ def _name_both_servers(story: Story, other: Miss, evidence: Sequence[Evidence]) 
     rival = start_story(violation, other, evidence, story.execution)
     if rival is None:
         return None
+    second = "the read" if rival.server == story.server else f"{story.server} served the read"
     summary = (
-        f"{rival.server} served the read of {other.read.text}, and {story.server} the read of "
+        f"{rival.server} served the read of {other.read.text}, and {second} of "
         f"{story.miss.read.text}. The servers' records do not show which write came last, so "
         "either read may be the wrong one."
     )
