@@ -63,7 +63,7 @@ def test_no_server_is_blamed_if_different_servers_took_the_writes():
     (violation,) = analyze(APART, server="other").violations
     assert violation.cause.code == "either-read"
     summary = violation.cause.summary
-    assert summary.startswith("r1 served the read of 9, and r2 served the read of 10.")
+    assert summary.startswith("r2 served the read. r1 served the read of 9.")
 
 
 def test_the_order_of_arrival_proves_nothing_if_other_servers_take_writes_too():

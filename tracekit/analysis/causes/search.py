@@ -119,11 +119,11 @@ def _name_both_servers(story: Story, other: Miss, evidence: Sequence[Evidence]) 
     rival = start_story(violation, other, evidence, story.execution)
     if rival is None:
         return None
-    second = "the read" if rival.server == story.server else f"{story.server} served the read"
+    also = " also" if rival.server == story.server else ""
     summary = (
-        f"{rival.server} served the read of {other.read.text}, and {second} of "
-        f"{story.miss.read.text}. The servers' records do not show which write came last, so "
-        "either read may be the wrong one."
+        f"{story.server} served the read. {rival.server}{also} served the read of "
+        f"{other.read.text}. The servers' records do not show which write came last, so either "
+        "read may be the wrong one."
     )
     return Cause(EITHER_READ, summary, story.server, violation.events, violation.edges)
 
