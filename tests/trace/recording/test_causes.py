@@ -19,7 +19,7 @@ def recorders(tmp_path):
 
 
 def path_of(folder, call):
-    return tracekit.analyze(folder).critical_path(call)
+    return tracekit.analyze(sorted(folder.iterdir())).critical_path(call)
 
 
 def messages_of(folder, call):

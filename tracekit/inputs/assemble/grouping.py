@@ -84,14 +84,6 @@ def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list
                 del groups[theirs]
         groups.setdefault(processes, []).append(sorted(joined))
     in_order = sorted(group for alike in groups.values() for group in alike)
-
-    # A server that nobody has called leaves a log that names it, but has no events.
-    busy = [group for group in in_order if any(len(logs[member]) for member in group)]
-    idle = [log for log in logs if not len(log)]
-    if len(busy) == 1 and len(busy[0]) > 1 and idle:
-        names = frozenset().union(*(recorded[member] for member in busy[0]))
-        if all(log.run.sources and names.isdisjoint(log.run.sources) for log in idle):
-            return [list(logs)]
     return [[logs[member] for member in group] for group in in_order]
 
 
