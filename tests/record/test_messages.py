@@ -11,7 +11,7 @@ import pytest
 from tests.record.support import ROOT, events, tracekit
 from tests.support.platforms import needs_unix
 from tracekit import Recorder, Run, Verdict, analyze, write_parquet
-from tracekit.cli.record._recorded import _show_tracebacks
+from tracekit.cli.record._recorded import _save, _show_tracebacks
 from tracekit.execution import Execution
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import find_files
@@ -19,6 +19,7 @@ from tracekit.inputs.whole.runs import read_runs
 from tracekit.order.physical_clocks.shared_clock import compare_clocks
 from tracekit.record.clients import extract, inject, receive, send
 from tracekit.record.history import History, Session
+from tracekit.record.server_files import ServerFiles
 from tracekit.record.workloads import Call
 from tracekit.trace.schema import CAUSE
 
@@ -144,6 +145,15 @@ def test_a_history_is_not_joined_with_a_trace_that_an_earlier_one_left():
     with Recorder("runs/a-logs/n1/n1.123.jsonl", "n1.123") as earlier_worker:
         perform(Store(earlier_worker))
     assert len(read_folder()) == 2
+
+
+def test_a_failed_recording_keeps_its_traces_apart_from_an_earlier_history():
+    save_recording("a")
+    trace = Path("runs/a-logs/n1/n1.jsonl")
+    contents = trace.read_bytes()
+    _save(History(Run()), ServerFiles(Path("runs/a-logs"), traces=[trace]), "runs/a.parquet")
+    assert not trace.exists()
+    assert trace.with_name("n1.failed.jsonl").read_bytes() == contents
 
 
 PYTHON = 'Traceback (most recent call last):\n  File "s.py", line 3, in f\n    f()\nKeyError: 1\n'

@@ -79,7 +79,7 @@ def _save(history: History, files: ServerFiles, output: str) -> None:
     if not history.outcomes:
         if Path(output).exists():  # That earlier history would take these traces for its own.
             for trace in files.traces:
-                trace.unlink()
+                trace.replace(trace.with_stem(f"{trace.stem}.failed"))
         return
     server_traces = [path.relative_to(files.folder).as_posix() for path in files.traces]
     write_parquet(Writer("record", output).stamp(history.trace(server_traces)), output)
