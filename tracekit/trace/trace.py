@@ -453,7 +453,7 @@ class Trace:
         """Whether it is a part, and others have more of the events that its checks read."""
         return self.outline is not None and not self.outline.is_only_part
 
-    @property
+    @cached_property
     def run_seq(self) -> NDArray[np.int64]:
         """The numbers in the events' names. They differ from `seq` only in a piece of a run."""
         is_piece = self.outline or self.run.marks.is_excerpt or self.run.marks.is_one_of_several

@@ -89,10 +89,20 @@ class Chains:
             if cause == NONE:
                 break
             is_own = self._causes.root[cause] == invoke
-            if not (is_own or self._order.surely_precedes(invoke, cause)):
+            if not (is_own or self._follows(invoke, row, cause)):
                 break
             rows.append(self._causes.find_last_reply(cause, row) if is_own else cause)
         return rows[::-1]
+
+    def _follows(self, invoke: int, row: int, cause: int) -> bool:
+        """Whether the cause of an event that happens after an invoke does so too."""
+        order = self._order
+        process = self._trace.process
+        # A process learns of others only when it receives.
+        is_elsewhere = process[row] == process[cause] != process[invoke]
+        if is_elsewhere and order.last_receive[row] == order.last_receive[cause]:
+            return True
+        return bool(order.surely_precedes(invoke, cause))
 
     def _lacks_cause(self, call: int, row: int) -> bool:
         """Whether an event's cause is not recorded, as opposed to the event having none."""
